@@ -76,7 +76,7 @@ extension LiveRun {
     /// Declares the new servers empty, so that the run does not begin with a quarantine. As in a simulation, a run begins with a snapshot.
     func declareEmpty() throws {
         for node in nodes where !node.isRedis {
-            try RecordEditor(NodeAddress(node.url(through: node.port, usesTLS: false)), keys: KeySpace(), for: .locks)
+            try MarkerEditor(NodeAddress(node.url(through: node.port, usesTLS: false)), keys: KeySpace(), for: .locks)
                 .declareEmpty()
         }
         for case let server as LocalNode in nodes.map(\.server) {

@@ -160,8 +160,8 @@ package final class LocalNode: Sendable {
             return
         }
         command(
-            "SET", keyPrefix + NodeRecord.name,
-            NodeRecord(incarnation: String(process), id: 1, cause: .declaredEmpty).description)
+            "SET", keyPrefix + DataLossMarker.name,
+            DataLossMarker(incarnation: String(process), id: 1, cause: .declaredEmpty).description)
     }
 }
 

@@ -275,7 +275,7 @@ extension Redlock.Configuration {
             throw RedlockError(
                 .invalidArgument, "the resource name is empty; it must have 1 to \(Limits.resourceBytes) bytes")
         }
-        guard !resource.bytes.elementsEqual(NodeRecord.name.utf8),
+        guard !resource.bytes.elementsEqual(DataLossMarker.name.utf8),
             !resource.bytes.elementsEqual(Partition.countKey.utf8)
         else {
             throw RedlockError(

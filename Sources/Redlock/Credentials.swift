@@ -23,7 +23,7 @@ extension Redlock.Configuration {
     }
 
     /// Where the credentials of a node come from; nil if they never change.
-    func source(of address: NodeAddress) -> RenewingLinks.Source? {
+    func source(of address: NodeAddress) -> CredentialRefresher.Source? {
         if let path = address.passwordFile { return .file(path, user: address.user) }
         guard let credentials else { return nil }
         return .closure {

@@ -58,8 +58,8 @@ extension Redlock {
 
 extension Driver {
     fileprivate func health(trial: [AdminRequest.Answers]? = nil) async -> Health {
-        let answering = Answering<Health>()
-        return await answering.wait { post(.health(trial: trial, answering)) }
+        let promise = ReplyPromise<Health>()
+        return await promise.wait { post(.health(trial: trial, promise)) }
     }
 
     fileprivate func healthAfterTrialWrite() async -> Health {

@@ -80,7 +80,7 @@ extension Redlock {
             }
             number += 1
             let delay = pause + pause / 2 * Double.random(in: 0...1)
-            await Pause(until: driver.clock.now() + Nanoseconds(delay)).wait(on: driver)
+            await Sleep(until: driver.clock.now() + Nanoseconds(delay)).wait(on: driver)
         }
     }
 }

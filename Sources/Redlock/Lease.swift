@@ -22,7 +22,7 @@ extension Redlock {
         let state: LeaseState
         /// The fencing token; zero for none.
         fileprivate var storedToken: Int64 { state.withLock { $0.fencingToken } }
-        var lock: LockID { state.withLock { $0.lock } }
+        var session: SessionID { state.withLock { $0.session } }
         var mode: Mode { state.withLock { $0.mode } }
 
         required init(
@@ -43,7 +43,7 @@ extension Redlock {
         static func id(of ownerID: OwnerID) -> String { String(ownerID.description.prefix(idDigits)) }
 
         deinit {
-            if !state.releaseBegun { driver.post(.drop(lock)) }
+            if !state.releaseBegun { driver.post(.drop(session)) }
         }
     }
 }
@@ -106,8 +106,8 @@ extension Redlock.Lease {
         // The driver may have extended the lease without having noted it here yet.
         await Suspension.wait { driver.post(.afterEarlier($0)) }
         guard isOver else { return loss }
-        let answering = Answering<RedlockError?>()
-        return await answering.wait { state.onLoss { answering.answer($0) } }
+        let promise = ReplyPromise<RedlockError?>()
+        return await promise.wait { state.onLoss { promise.answer($0) } }
             ?? RedlockError(.lost, Loss.Reason.expired.message, resource: resource)
     }
 
@@ -133,11 +133,11 @@ extension Redlock.Lease {
     /// paused. After a reported loss, the lease cannot be extended.
     @discardableResult
     public func waitForLoss() async -> RedlockError? {
-        let answering = Answering<RedlockError?>()
-        let id = state.onLoss { answering.answer($0) }
+        let promise = ReplyPromise<RedlockError?>()
+        let id = state.onLoss { promise.answer($0) }
         defer { state.removeLossHandler(id) }
         // The loss itself may be what cancels this task.
-        return await answering.waitCancellably(or: { loss })
+        return await promise.waitCancellably(or: { loss })
     }
 
     /// How long a cancelled body may take to stop before there is a warning.
@@ -148,12 +148,12 @@ extension Redlock.Lease {
     /// Cancelling a task runs its cancellation handlers, so the event loop leaves it to a side thread. With a manual clock it does
     /// not: the body must be cancelled when `advance` returns.
     func cancelAtLoss(_ body: Task<some Sendable, some Error>) {
-        state.onLoss { [driver, lock, paced = PacedTask.current] loss in
+        state.onLoss { [driver, session, paced = PacedTask.current] loss in
             guard let loss else { return }
-            paced?.renewPatience()
+            paced?.restartTimeout()
             if driver.clock.isManual { body.cancel() } else { SideThreads.shared.run { body.cancel() } }
             let reason = "the body has not stopped, although it was cancelled 5 s ago (\(loss.message))"
-            driver.warnIfBodyRuns(under: lock, after: Self.stoppingTime, reason: reason)
+            driver.warnIfBodyRuns(under: session, after: Self.stoppingTime, reason: reason)
         }
     }
 }
@@ -186,9 +186,9 @@ extension Redlock.Lease {
         guard !state.releaseBegun else {
             throw RedlockError(.released, ExtensionRefusal.Reason.released.message, resource: resource)
         }
-        let answering = Answering<Result<Instant, RedlockError>>()
-        let outcome = await answering.wait {
-            driver.post(.extend(lock, resource, ttl, answering))
+        let promise = ReplyPromise<Result<Instant, RedlockError>>()
+        let outcome = await promise.wait {
+            driver.post(.extend(session, resource, ttl, promise))
         }
         return driver.clock.time(of: try outcome.get())
     }
@@ -212,7 +212,7 @@ extension Redlock.Lease {
     func sendRelease() async {
         await Suspension.wait { caller in
             switch state.beginRelease(of: caller) {
-            case .begun: driver.post(.release(lock))
+            case .begun: driver.post(.release(session))
             case .underWay: break
             case .over: caller.resumeHere()
             }

@@ -136,14 +136,14 @@ extension Redlock.Lease {
         // Each node answers in order, so this read ends after the lease's commands.
         var read = AdminRequest.read([redlock.configuration.keyPrefixBytes + resource.bytes])
         read.latestEnd = driver.clock.now() + ttl / 10
-        let answering = Answering<[AdminRequest.Answers]>()
-        _ = await answering.waitCancellably(or: { [] }) { driver.post(.adminRequest(read, answering)) }
+        let promise = ReplyPromise<[AdminRequest.Answers]>()
+        _ = await promise.waitCancellably(or: { [] }) { driver.post(.adminRequest(read, promise)) }
     }
 
     /// Ends a lease here that was granted just now, and leaves the lock held.
     package func detachWithoutExtension() async throws(RedlockError) -> LeaseTicket {
-        let answering = Answering<Bool>()
-        guard await answering.wait({ driver.post(.detach(lock, answering)) }) else {
+        let promise = ReplyPromise<Bool>()
+        guard await promise.wait({ driver.post(.detach(session, promise)) }) else {
             throw loss ?? RedlockError(.released, "the lease was released", resource: resource)
         }
         return LeaseTicket(self)

@@ -9,15 +9,15 @@ extension Redlock {
         let groups = Dictionary(grouping: keys.indices) { partition(of: keys[$0]) }
         // All partitions are asked before the first answer is awaited.
         let adminRequests = groups.map { partition, indices in
-            let answering = Answering<[AdminRequest.Answers]>()
+            let promise = ReplyPromise<[AdminRequest.Answers]>()
             var request = AdminRequest.read(indices.map { keys[$0] })
             request.endsAtQuorum = endingAtQuorum
-            drivers[partition].post(.adminRequest(request, answering))
-            return (indices, answering)
+            drivers[partition].post(.adminRequest(request, promise))
+            return (indices, promise)
         }
         var reports: [[Result<KeyReport, Vote.Failure>]] = keys.map { _ in [] }
-        for (indices, answering) in adminRequests {
-            let answers = await answering.wait {}
+        for (indices, promise) in adminRequests {
+            let answers = await promise.wait {}
             let now = driver.clock.now()
             for (position, index) in indices.enumerated() {
                 reports[index] = answers.map { $0.report(onKey: position, at: now) }
@@ -47,8 +47,8 @@ extension Redlock {
 
 extension Driver {
     func adminRequest(_ adminRequest: AdminRequest) async -> [AdminRequest.Answers] {
-        let answering = Answering<[AdminRequest.Answers]>()
-        return await answering.wait { post(.adminRequest(adminRequest, answering)) }
+        let promise = ReplyPromise<[AdminRequest.Answers]>()
+        return await promise.wait { post(.adminRequest(adminRequest, promise)) }
     }
 }
 

@@ -31,7 +31,7 @@ extension Redlock {
         -> Result<Value, any Error>?
     {
         // A manual clock can pass the loss in no time, so the body begins only when a loss can cancel it.
-        let watched = driver.clock.isManual ? Answering<Void>() : nil
+        let watched = driver.clock.isManual ? ReplyPromise<Void>() : nil
         let held = HeldLeases.ofThisTask + [lease]
         let executor = preferredExecutor()
         return await withoutActuallyEscaping(body) { body in
@@ -66,7 +66,7 @@ extension Redlock.Lease {
     package func beginWork(_ kind: LockKind<some Lease>) {
         guard kind.hasMinimumHold else { return }
         state.withLock { $0.hasMinimumHold = true }
-        driver.post(.beginWork(lock))
+        driver.post(.beginWork(session))
     }
 
     /// Releases the lock, and throws the loss of the lease if there was one. A shutdown is no loss if the work ended under a valid lock.

@@ -52,12 +52,12 @@ extension Redlock {
     public func once<Value>(
         _ resource: some ResourceConvertible, run: ScheduledRun, ttl: Duration? = nil,
         waitingUpTo wait: Duration,
-        rememberedFor memory: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
+        rememberedFor retention: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation,
         _ body: (JobRun<Lease>) async throws -> Value
     ) async throws -> Value? {
         try await once(
-            resource, .exclusive, run: run, ttl: ttl, waitingUpTo: wait, rememberedFor: memory, rerun: rerun,
+            resource, .exclusive, run: run, ttl: ttl, waitingUpTo: wait, rememberedFor: retention, rerun: rerun,
             policy: policy,
             isolation: isolation, body)
     }

@@ -79,7 +79,7 @@ public final class Redlock: Sendable {
         }
         let addresses = given.addresses
         for address in addresses {
-            if let failure = StoreLinks.prepare(address) {
+            if let failure = TransportFactory.prepare(address) {
                 throw RedlockError(.invalidArgument, "the node \(address): \(failure)")
             }
         }
@@ -89,7 +89,7 @@ public final class Redlock: Sendable {
             hasChangingCredentials: addresses.contains { configuration.source(of: $0) != nil },
             configuration: configuration
         ) {
-            StoreLinks.make(
+            TransportFactory.make(
                 to: addresses, loop: $0, configuration: configuration,
                 partition: Partition($1, of: configuration.partitions))
         }
@@ -109,7 +109,7 @@ public final class Redlock: Sendable {
         hasChangingCredentials: Bool = false,
         configuration: Configuration,
         time: TimeSource = .machine,
-        links: (EventLoop, _ partition: Int) -> any NodeLinks
+        makeTransport: (EventLoop, _ partition: Int) -> any Transport
     ) throws(RedlockError) {
         try configuration.checkRanges()
         var settings = configuration.settings
@@ -132,9 +132,9 @@ public final class Redlock: Sendable {
         do throws(EventLoop.SystemError) {
             for partition in 0..<configuration.partitions {
                 let loop = try EventLoop(time: time)
-                let links = links(loop, partition)
+                let transport = makeTransport(loop, partition)
                 let names = isPartitioned ? nodes.map { "\($0)#\(partition)" } : nodes
-                let driver = Driver(links, nodes: names, loop: loop, policy: policy, observers: observers)
+                let driver = Driver(transport, nodes: names, loop: loop, policy: policy, observers: observers)
                 try driver.start(connectingOnDemand: isPartitioned)
                 drivers.append(driver)
             }

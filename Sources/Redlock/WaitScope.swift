@@ -29,10 +29,10 @@ extension Redlock {
             if !Task.isCancelled { scope.end() }
         }
         let outer = WaitScope.current
-        let link = outer?.add { scope.end() }
+        let registration = outer?.add { scope.end() }
         defer {
             watcher.cancel()
-            outer?.remove(link)
+            outer?.remove(registration)
         }
         do {
             try await WaitScope.$current.withValue(scope) {

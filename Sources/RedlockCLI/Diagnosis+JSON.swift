@@ -16,7 +16,7 @@ extension Diagnosis {
         object.add("schema", value: Self.schema)
         object.add("version", value: Self.schemaVersion)
         object.add("redlock", value: version)
-        object.add("time", value: Timestamp.now)
+        object.add("time", value: LogClock.now)
         object.add("verdict", value: verdict.rawValue)
         object.add("exit_code", value: exitCode)
         object.add("quorum", value: quorum)

@@ -48,8 +48,8 @@ struct DoctorArguments: Sendable {
             examination = try Examination(
                 list.urls, replacing: list.oldURLs, tls: clients.tls.settings, key: key.bytes, keySpaces: keySpaces,
                 timeout: expected.timeout,
-                makeLinks: {
-                    StoreLinks.make(to: $0, loop: $1, identity: .anonymous, isReadOnlyClient: true)
+                makeTransport: {
+                    TransportFactory.make(to: $0, loop: $1, identity: .anonymous, isReadOnlyClient: true)
                 })
         } catch {
             throw UsageError("\(error)")

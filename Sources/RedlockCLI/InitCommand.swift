@@ -63,21 +63,21 @@ enum InitCommand {
     private static func declareEmpty(_ addresses: [NodeAddress], keySpaces: [KeySpace]) -> Bool {
         let nodes = addresses.compactMap { address in
             address.reportingFailure {
-                (address: address, editors: try RecordEditor.all(of: address, keySpaces: keySpaces, for: .locks))
+                (address: address, editors: try MarkerEditor.all(of: address, keySpaces: keySpaces, for: .locks))
             }
         }
         let isComplete = nodes.count == addresses.count
         // On a SQL server, `init` may be part of a migration that runs again and again.
         let arePrepared = nodes.allSatisfy { address, editors in
             editors.allSatisfy {
-                address.hasTable ? $0.facts.record != nil : $0.facts.ownRecord?.cause == .declaredEmpty
+                address.hasTable ? $0.serverInfo.marker != nil : $0.serverInfo.ownMarker?.cause == .declaredEmpty
             }
         }
         if isComplete, arePrepared {
             Console.say("nodes are already initialized")
             return true
         }
-        let used = nodes.filter { $0.editors.contains { $0.facts.record != nil } }
+        let used = nodes.filter { $0.editors.contains { $0.serverInfo.marker != nil } }
         for node in used {
             Console.complain("redlock: \(node.address): node is in use; any quarantine will end automatically")
         }

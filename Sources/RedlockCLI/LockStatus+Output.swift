@@ -58,7 +58,7 @@ extension LockStatus {
         var object = JSONObject()
         object.add("schema", value: "redlock-status")
         object.add("version", value: 1)
-        object.add("time", value: Timestamp.now)
+        object.add("time", value: LogClock.now)
         object.add("resource", value: resource.jsonText)
         object.add("state", value: state.rawValue)
         object.add("exit_code", value: exitCode)

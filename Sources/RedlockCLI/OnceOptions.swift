@@ -11,7 +11,7 @@ struct OnceOptions: Sendable {
     /// When this process was started.
     private let startTime = Redlock.Timestamp.now
     /// How long the nodes remember the run; nil for the default.
-    let memory: Duration?
+    let retention: Duration?
     let isRerun: Bool
     private(set) var policy = JobPolicy()
     /// Whether to exit with 0 if the run is done or skipped, or is a scheduled run that is running elsewhere.
@@ -58,7 +58,7 @@ struct OnceOptions: Sendable {
         } catch {
             throw UsageError("--\(name): \(error.message)")
         }
-        memory = try arguments.time("once-for", JobPolicy.timeLimits)
+        retention = try arguments.time("once-for", JobPolicy.timeLimits)
         isRerun = arguments.has("rerun")
         succeedsIfSkipped = arguments.has("once-ok")
         awaitsOtherAttempts = name == "once" && !["wait", "nonblock"].contains(where: arguments.has)

@@ -16,11 +16,11 @@ extension RunCommand {
     private static let shortestWait = Duration.seconds(1)
     /// How often in one wait a named run looks whether it is under way elsewhere. One look may fall into an outage, or between two attempts.
     private static let looksPerWait = 3
-    private static let pauseAfterLook = Duration.milliseconds(100)
+    private static let delayAfterLook = Duration.milliseconds(100)
 
     func runOnce(_ once: OnceOptions) async throws -> Outcome {
         var request = try JobRequest(
-            options.resource, run: once.run, of: once.timetable, ttl: options.ttl, memory: once.memory,
+            options.resource, run: once.run, of: once.timetable, ttl: options.ttl, retention: once.retention,
             isRerun: once.isRerun,
             policy: once.policy, configuration: redlock.configuration)
         if let warning = once.lateStartWarning { log.warning(warning, event: "lateStart") }
@@ -46,17 +46,17 @@ extension RunCommand {
             case .begun(let attempt, let holder):
                 let obstacle = options.descriptors.obstacleToRetry
                 let outcome = try await work(on: attempt, as: holder)
-                guard once.allowsRetries, job.supervisor.startsAgain else { return outcome }
+                guard once.allowsRetries, runner.supervisor.startsAgain else { return outcome }
                 let failure = FailedAttempt(
-                    pause: request.pause(after: attempt, at: WallClock.microseconds / 1_000), waitLeft: waitEnd - .now,
-                    obstacle: obstacle, hasSurvivors: job.supervisor.hasSurvivors)
+                    delay: request.delay(after: attempt, at: WallClock.microseconds / 1_000), waitLeft: waitEnd - .now,
+                    obstacle: obstacle, hasSurvivors: runner.supervisor.hasSurvivors)
                 if let reason = failure.reasonToGiveUp {
                     log.givingUp(request.run, reason: reason)
                     return outcome
                 }
                 if case .ran(let end, _?) = outcome { log.warning(end.lossHint, event: "startsAgain") }
                 lastFailure = outcome
-                job.prepareNextRun()
+                runner.prepareNextRun()
             }
         }
     }
@@ -103,7 +103,7 @@ extension RunCommand {
                 }
                 guard .now < end else { throw error }
                 // Some refusals come at once.
-                await MainThread.sleep(until: .now + Self.pauseAfterLook)
+                await MainThread.sleep(until: .now + Self.delayAfterLook)
             }
         }
     }
@@ -122,7 +122,7 @@ extension RunCommand {
     /// Runs the command for an attempt that has begun, stores its outcome, and releases the lock.
     private func work(on attempt: RunAttempt, as holder: JobHolder<Lease>) async throws -> Outcome {
         let variables = ["\(Self.runVariable)=\(attempt.run.name)", "\(Self.attemptVariable)=\(attempt.number)"]
-        let end: Job.End
+        let end: ChildRunner.End
         do {
             end = try await execute(under: holder.lease, adding: variables)
         } catch let error as ChildProcess.SpawnError {
@@ -130,7 +130,7 @@ extension RunCommand {
             throw error
         } catch {
             try await holder.finish(.interrupted)
-            guard error is Job.LeaseExpired else { throw error }
+            guard error is ChildRunner.LeaseExpired else { throw error }
             throw RedlockError(.expired, "the lease ended before the command could start", resource: options.resource)
         }
         let loss = await holder.lease.lossOrLapse() ?? lossWhileSuspended(end.verdict)

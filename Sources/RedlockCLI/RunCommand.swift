@@ -16,7 +16,7 @@ struct RunCommand {
 
     enum Outcome {
         /// The command has run. With an error, the lock was lost, or the nodes have not recorded the success.
-        case ran(Job.End, RedlockError?)
+        case ran(ChildRunner.End, RedlockError?)
         case notStarted(any Error)
         /// The run is another machine's, or it is too late for it.
         case skipped(exitCode: Int32)
@@ -30,7 +30,7 @@ struct RunCommand {
     let options: RunOptions
     let redlock: Redlock
     let log: EventLog
-    let job: Job
+    let runner: ChildRunner
 
     /// The outer `redlock run` that holds the same lock, if any.
     var parent: HeldLocks.Holder? { HeldLocks.inherited.holder(of: options.keys, on: redlock.databases) }
@@ -49,10 +49,10 @@ struct RunCommand {
             return ExitCode.system
         }
 
-        let command = RunCommand(options: options, redlock: redlock, log: log, job: Job(options, log: log))
+        let command = RunCommand(options: options, redlock: redlock, log: log, runner: ChildRunner(options, log: log))
         let running = MainThread.start { try await command.run() }
-        command.job.endWait = running.cancel
-        MainLoop.shared.handleSignals { command.job.receive($0) }
+        command.runner.endWait = running.cancel
+        MainLoop.shared.handleSignals { command.runner.receive($0) }
         let outcome: Outcome
         do { outcome = try await running.value } catch { outcome = .notStarted(await redlock.namingHolder(in: error)) }
         await redlock.shutdown()
@@ -64,7 +64,7 @@ struct RunCommand {
             log.beginWait(for: options.resource, on: redlock, heldByParent: parent)
             if let once = options.once { return try await runOnce(once) }
             let outcome = try await runUnderLock()
-            guard options.rules.isLeader, job.supervisor.startsAgain, case .ran(_, let loss?) = outcome else {
+            guard options.rules.isLeader, runner.supervisor.startsAgain, case .ran(_, let loss?) = outcome else {
                 return outcome
             }
             guard !options.descriptors.hasSpentInput else {
@@ -74,7 +74,7 @@ struct RunCommand {
                 return outcome
             }
             log.warning("\(loss); the command will restart once the lock is reacquired", event: "startsAgain")
-            job.prepareNextRun()
+            runner.prepareNextRun()
         }
     }
 
@@ -88,7 +88,7 @@ struct RunCommand {
             do {
                 let end = try await execute(under: lease)
                 return .ran(end, await release(lease, after: end.verdict))
-            } catch is Job.LeaseExpired {
+            } catch is ChildRunner.LeaseExpired {
                 try await redlock.giveUp(lease, until: deadline)
             } catch {
                 await lease.release()
@@ -98,20 +98,20 @@ struct RunCommand {
     }
 
     /// - Parameter variables: For the command's environment, as `NAME=value`.
-    /// - Throws: The same as ``Job/run(under:environment:)``.
-    func execute(under lease: Lease, adding variables: [String] = []) async throws -> Job.End {
+    /// - Throws: The same as ``ChildRunner/run(under:environment:)``.
+    func execute(under lease: Lease, adding variables: [String] = []) async throws -> ChildRunner.End {
         let renewals = MainThread.start {
             await log.watchRenewals(ttl: options.ttl, maximumHold: options.configuration.maximumHold)
         }
         defer { renewals.cancel() }
         var variables = variables
         if let permit = lease.permit { variables.append("\(Self.permitVariable)=\(permit)") }
-        if let token = lease.fencingTokenIfAny { variables.append("\(Job.fencingVariable)=\(token)") }
+        if let token = lease.fencingTokenIfAny { variables.append("\(ChildRunner.fencingVariable)=\(token)") }
         var environment = variables.map { [UInt8]($0.utf8) }
         let names = options.resource.all.map(\.bytes).joined(separator: [UInt8(ascii: "\n")])
         environment.append([UInt8]("\(Self.resourceVariable)=".utf8) + names)
         environment.append(HeldLocks.inherited.adding(options.keys, on: redlock.databases).variable)
-        return try await job.run(under: lease, environment: environment)
+        return try await runner.run(under: lease, environment: environment)
     }
 
     /// Returns the loss of the lease, if there was one.
@@ -137,7 +137,7 @@ struct RunCommand {
             for round in 0... {
                 await MainThread.sleep(until: .now + EventLog.noticeDelay)
                 try Task.checkCancellation()
-                if job.supervisor.stopRequest != nil { break }
+                if runner.supervisor.stopRequest != nil { break }
                 guard round == 0 else { continue }
                 log.warning("the command has ended; waiting for the nodes to record its completion", event: "waiting")
             }
@@ -163,7 +163,7 @@ extension RunCommand {
         case .skipped(let exitCode):
             return .code(exitCode)
         case .notStarted(let error):
-            return job.supervisor.stopRequest.map(Exit.signal) ?? .code(reportFailureToStart(error))
+            return runner.supervisor.stopRequest.map(Exit.signal) ?? .code(reportFailureToStart(error))
         }
     }
 
@@ -177,7 +177,7 @@ extension RunCommand {
                     "the next invocation will repeat the run; if the command always finishes its work, use --trust-exit-code"
             )
         case .cutShort:
-            let hasDetached = options.rules.isLeader && job.supervisor.stopRequest == nil
+            let hasDetached = options.rules.isLeader && runner.supervisor.stopRequest == nil
             log.failure(
                 "the command exited with 0, but its remaining processes were signalled; their work may be incomplete",
                 code: "interrupted",

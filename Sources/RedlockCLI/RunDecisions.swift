@@ -6,7 +6,7 @@
 /// An attempt at a scheduled run that has failed.
 struct FailedAttempt {
     /// The delay before the next attempt; nil if none is left, or the next run is due first.
-    var pause: Duration?
+    var delay: Duration?
     /// The rest of `--wait`.
     var waitLeft: Duration
     /// Why the inherited descriptors cannot be used again; nil if they can.
@@ -16,10 +16,10 @@ struct FailedAttempt {
 
     /// Nil if the run is retried.
     var reasonToGiveUp: String? {
-        guard let pause else { return "no attempts left before the next run" }
+        guard let delay else { return "no attempts left before the next run" }
         if hasSurvivors { return "processes of the failed attempt are still running" }
         if let obstacle { return obstacle }
-        return pause < waitLeft ? nil : "--wait would expire before the next retry"
+        return delay < waitLeft ? nil : "--wait would expire before the next retry"
     }
 }
 

@@ -1,6 +1,6 @@
 import RedlockPlatform
 
-/// Decides what happens to one run of the command. It has no effects: ``Job`` reports the events, and performs the actions.
+/// Decides what happens to one run of the command. It has no effects: ``ChildRunner`` reports the events, and performs the actions.
 ///
 /// A program should behave under the lock as it does without it, and no work may go on after the lock. Three rules give both:
 ///

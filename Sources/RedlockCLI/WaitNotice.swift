@@ -5,7 +5,7 @@ struct WaitNotice: Sendable {
     /// How long there must be no quorum before a line says so. A quarantined lock may turn out to be held meanwhile.
     private static let outageNoticeDelay = Duration.milliseconds(400)
     /// The least time between two lines with different causes, and with the same cause.
-    private static let shortestPause = Duration.seconds(10)
+    private static let shortestInterval = Duration.seconds(10)
     private static let repetition = Duration.seconds(300)
 
     private enum Cause: Equatable {
@@ -80,7 +80,7 @@ struct WaitNotice: Sendable {
         guard cause.isNew(since: printed.cause) else { return now - printed.at >= Self.repetition }
         // The line about a quarantine says how long the wait will be, so a correction cannot be postponed.
         if case .quarantine = cause { return true }
-        return now - printed.at >= Self.shortestPause
+        return now - printed.at >= Self.shortestInterval
     }
 
     private mutating func text(at now: ContinuousClock.Instant) -> String {

@@ -8,7 +8,7 @@ package struct JSONObject {
 
     /// Creates an event for a log, with its time and name.
     package init(event: String) {
-        add("time", value: Timestamp.now)
+        add("time", value: LogClock.now)
         add("event", value: event)
     }
 

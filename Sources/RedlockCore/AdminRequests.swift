@@ -4,7 +4,7 @@ package struct AdminRequest: Sendable {
     /// Whether it is answered as soon as a quorum has carried out all commands, so that a slow minority does not delay it.
     package var endsAtQuorum = false
     /// Whether it waits for a late quorum beyond the patience, for as long as the connections last.
-    package var outlastsPatience = false
+    package var waitsForLateReplies = false
     /// When it is answered at the latest, with the answers that have come by then.
     package var latestEnd = Instant.distantFuture
     /// The nodes to ask; nil for all.
@@ -16,7 +16,7 @@ package struct AdminRequest: Sendable {
     package static func read(_ keys: [[UInt8]]) -> AdminRequest { .send(keys.map { Command(asking: .key, key: $0) }) }
 
     /// A write that changes nothing, because no node has this record. It fails where writes are refused.
-    package static let trialWrite = AdminRequest.send([Command(record: "trial", insteadOf: "trial")])
+    package static let trialWrite = AdminRequest.send([Command(marker: "trial", insteadOf: "trial")])
 
     /// Deletes the key where it holds this owner ID.
     package static func release(key: [UInt8], ownerID: OwnerID) -> AdminRequest {
@@ -47,22 +47,22 @@ struct AdminRequests: Sendable {
     private struct Open {
         let id: AdminRequestID
         let endsAtQuorum: Bool
-        let patience: Nanoseconds
+        let lateReplyTimeout: Nanoseconds
         let latestEnd: Instant
         var nodes: [AdminRequest.Answers]
         var late = NodeSet()
-        var patienceEnd = Instant.distantFuture
+        var lateReplyDeadline = Instant.distantFuture
 
         var unanswered: NodeSet { NodeSet(first: nodes.count).filter { nodes[$0].missing > 0 } }
         var succeeded: NodeSet { NodeSet(first: nodes.count).filter { nodes[$0].isSuccess } }
-        var deadline: Instant { unanswered.subtracting(late).isEmpty ? min(patienceEnd, latestEnd) : latestEnd }
+        var deadline: Instant { unanswered.subtracting(late).isEmpty ? min(lateReplyDeadline, latestEnd) : latestEnd }
 
         mutating func record(_ vote: Vote, answer: Answer?, from node: Int, at context: borrowing Context) {
             let timeout = context.policy.nodeTimeout
             nodes[node].at = context.now
             guard !vote.isLate else {
                 late.insert(node)
-                patienceEnd = min(patienceEnd, context.now + (patience - timeout))
+                lateReplyDeadline = min(lateReplyDeadline, context.now + (lateReplyTimeout - timeout))
                 return
             }
             nodes[node].missing -= 1
@@ -71,7 +71,9 @@ struct AdminRequests: Sendable {
             } else if case .failed(let failure) = vote {
                 nodes[node].failure = failure
             }
-            if context.policy.quorum.isMet(by: succeeded) { patienceEnd = min(patienceEnd, context.now + timeout) }
+            if context.policy.quorum.isMet(by: succeeded) {
+                lateReplyDeadline = min(lateReplyDeadline, context.now + timeout)
+            }
         }
     }
 
@@ -84,10 +86,11 @@ struct AdminRequests: Sendable {
         precondition(!adminRequest.commands.isEmpty, "the admin request has no commands")
         let unanswered = AdminRequest.Answers(at: effects.now, missing: adminRequest.commands.count)
         let nodes = Array(repeating: unanswered, count: effects.nodes.all.count)
-        let patience = adminRequest.outlastsPatience ? Limits.longestTTL : effects.policy.patience
+        let lateReplyTimeout = adminRequest.waitsForLateReplies ? Limits.longestTTL : effects.policy.lateReplyTimeout
         open.append(
             Open(
-                id: id, endsAtQuorum: adminRequest.endsAtQuorum, patience: patience, latestEnd: adminRequest.latestEnd,
+                id: id, endsAtQuorum: adminRequest.endsAtQuorum, lateReplyTimeout: lateReplyTimeout,
+                latestEnd: adminRequest.latestEnd,
                 nodes: nodes))
         var failures: [NodeFailure] = []
         for command in adminRequest.commands {

@@ -7,7 +7,7 @@ struct Context: ~Copyable {
     /// Swapped in for a batch.
     var generator: any RandomNumberGenerator = PlaceholderGenerator()
     /// Only for explanations.
-    var pauses = Pauses()
+    var pauses = ProcessPauses()
 
     /// A uniformly random number.
     mutating func random() -> UInt64 { generator.next() }

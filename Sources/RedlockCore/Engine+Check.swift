@@ -2,14 +2,14 @@
 package enum Invariant: String, CaseIterable, Sendable {
     case events = "all node events are routed"
     case turns = "all turns are taken"
-    case changes = "every request change is processed"
-    case deadline = "the timer tracks every request's deadline"
-    case contenders = "the contentions have the requests that wait for a lock or hold it alone"
+    case changes = "every session change is processed"
+    case deadline = "the timer tracks every session's deadline"
+    case contenders = "the local queues have the sessions that wait for a lock or hold it alone"
     case wait =
-        "a request that waits for other requests is in their queue, and one that waits for capacity is in the backlog"
+        "a session that waits for others is in their local queue, and one that waits for capacity is in the backlog"
     case head = "every queue has a head"
-    case heldCount = "the lease count equals the number of held requests"
-    case backlog = "the backlog has the requests that have something to send"
+    case heldCount = "the lease count equals the number of held sessions"
+    case backlog = "the backlog has the sessions that have something to send"
     case capacity = "nothing waits in the backlog while the nodes have capacity"
     case demand = "the nodes listen if and only if a resource is watched"
     case subscriptions = "every subscription has a connection"
@@ -29,34 +29,35 @@ extension Engine {
     /// It reads every request. Script tests and the simulator call it after every batch, and the library does not.
     package func check() -> Invariant? {
         guard nodeEvents.isEmpty else { return .events }
-        let waiting = requests.waiting
-        guard !waiting.hasTurns else { return .turns }
-        guard !requests.locks.hasChanges else { return .changes }
-        let census = waiting.census
+        let localQueues = sessions.localQueues
+        guard !localQueues.hasTurns else { return .turns }
+        guard !sessions.table.hasChanges else { return .changes }
+        let census = localQueues.census
         guard census.queuesWithoutHead == 0 else { return .head }
-        guard nodes.wantsSubscriptions == waiting.isListening else { return .demand }
+        guard nodes.wantsSubscriptions == localQueues.isListening else { return .demand }
         guard census.subscribed.allSatisfy({ nodes.isListening($0) }) else { return .subscriptions }
         // Time alone can only take capacity away.
         let later = Context(now: .distantFuture, policy: policy)
-        guard requests.backlog.isEmpty || !nodes.hasCapacity(at: later, waitsForStalled: true) else { return .capacity }
-        return checkRequests(against: census)
+        guard sessions.backlog.isEmpty || !nodes.hasCapacity(at: later, waitsForStalled: true) else { return .capacity }
+        return checkSessions(against: census)
     }
 
-    private func checkRequests(against census: Census) -> Invariant? {
+    private func checkSessions(against census: Census) -> Invariant? {
         var contenders = 0
         var held = 0
-        for index in requests.locks.used {
-            let lock = requests.locks[index]
-            guard requests.locks.deadlines[index] == lock.deadline(policy) else { return .deadline }
-            guard !requests.backlog.isStale(lock), requests.backlog.hasRenewal(index) || !lock.machine.hasUnsentRenewal
+        for index in sessions.table.used {
+            let session = sessions.table[index]
+            guard sessions.table.deadlines[index] == session.deadline(policy) else { return .deadline }
+            guard !sessions.backlog.isStale(session),
+                sessions.backlog.hasRenewal(index) || !session.machine.hasUnsentRenewal
             else { return .backlog }
-            guard lock.isContender == requests.waiting.contains(index) else { return .contenders }
-            guard !lock.isContender || requests.isWaitConsistent(of: index) else { return .wait }
-            if lock.isContender { contenders += 1 }
-            if lock.machine.isHeld { held += 1 }
+            guard session.isContender == sessions.localQueues.contains(index) else { return .contenders }
+            guard !session.isContender || sessions.isWaitConsistent(of: index) else { return .wait }
+            if session.isContender { contenders += 1 }
+            if session.machine.isHeld { held += 1 }
         }
         guard contenders == census.contenders else { return .contenders }
-        return held == requests.locks.heldCount ? nil : .heldCount
+        return held == sessions.table.heldCount ? nil : .heldCount
     }
 }
 
@@ -67,10 +68,10 @@ extension LockSession {
     }
 }
 
-extension Requests {
+extension Sessions {
     fileprivate func isWaitConsistent(of index: Int) -> Bool {
-        let isBehindOthers = waiting.isQueued(index) && !waiting.isCompanion(index)
-        guard isBehindOthers == [.queued, .overdue].contains(locks[index].wait) else { return false }
-        return if case .capacity = locks[index].wait { backlog.hasAttempt(index) } else { !backlog.hasAttempt(index) }
+        let isBehindOthers = localQueues.isQueued(index) && !localQueues.isCompanion(index)
+        guard isBehindOthers == [.queued, .overdue].contains(table[index].wait) else { return false }
+        return if case .capacity = table[index].wait { backlog.hasAttempt(index) } else { !backlog.hasAttempt(index) }
     }
 }

@@ -3,13 +3,13 @@
 /// It takes inputs with the time, and gives out directives; it has no other effects. The production driver and the
 /// simulator carry the directives out. With the same inputs, times and random numbers, both get the same decisions.
 ///
-/// Algorithm/Overview.swift explains the lock. This type routes inputs between ``Nodes`` and ``Requests``, and orders the shutdown.
+/// Algorithm/Overview.swift explains the lock. This type routes inputs between ``Nodes`` and ``Sessions``, and orders the shutdown.
 package struct Engine: Sendable {
     let policy: Policy
     var nodes: Nodes
-    private(set) var requests = Requests()
+    private(set) var sessions = Sessions()
     private var adminRequests = AdminRequests()
-    private var pauses = Pauses()
+    private var pauses = ProcessPauses()
     private var clocks = ClientClocks()
     private var shutdown = Shutdown.notRequested
     /// The finished parts of the last batch, kept for their capacity.
@@ -22,7 +22,7 @@ package struct Engine: Sendable {
     private enum Shutdown: Equatable {
         case notRequested
         /// A lease lasts until its holder releases it, or its validity is over.
-        case awaitingRequests
+        case awaitingSessions
         /// See ``Nodes/awaitsWrites(until:at:)``.
         case awaitingWrites(until: Instant)
         case awaitingVotes(writesUntil: Instant)
@@ -35,8 +35,8 @@ package struct Engine: Sendable {
         nodes = Nodes((0..<policy.nodeCount).map { Node($0, policy: policy) })
     }
 
-    /// Returns an ID for a request that is about to be made; nil if ``Limits/locks`` requests are being served.
-    package mutating func newLock() -> LockID? { requests.newLock() }
+    /// Returns an ID for a request that is about to be made; nil if ``Limits/sessions`` requests are being served.
+    package mutating func newSession() -> SessionID? { sessions.newSession() }
 
     /// When the engine next needs ``Input/timer``.
     ///
@@ -44,9 +44,9 @@ package struct Engine: Sendable {
     package var nextDeadline: Instant {
         mutating get {
             guard shutdown != .done else { return .distantFuture }
-            var next = min(min(requests.deadline, adminRequests.deadline), nodes.subscriptionsDeadline(policy))
+            var next = min(min(sessions.deadline, adminRequests.deadline), nodes.subscriptionsDeadline(policy))
             for node in nodes.all {
-                next = min(next, nodes.deadline(of: node, isHolding: requests.isHolding, policy: policy))
+                next = min(next, nodes.deadline(of: node, isHolding: sessions.isHolding, policy: policy))
             }
             if case .awaitingWrites(let end) = shutdown { next = min(next, end) }
             pauses.expectCall(at: next)
@@ -82,7 +82,7 @@ package struct Engine: Sendable {
         // Before the inputs, because they may answer commands from before a gain of the clock. Such answers say nothing
         // about the time after the gain.
         if let wall, policy.watchesClocks, let gain = clocks.detectGain(wall: wall, at: effects.batch.context) {
-            requests.recordClockGain(gain, effects: &effects)
+            sessions.recordClockGain(gain, effects: &effects)
             finishInput(effects: &effects)
         }
         inputs.reverse()
@@ -110,19 +110,19 @@ extension Engine {
         guard shutdown != .done else { return answerUnserved(input, effects: &effects) }
         switch input {
         case .start: for node in effects.nodes.all { update(node, effects: &effects) { $0.start(&$1) } }
-        case .acquire(let lock, let request): requests.acquire(lock, request: request, effects: &effects)
-        case .adopt(let lock, let request, let adoption):
-            requests.adopt(lock, request: request, adoption: adoption, effects: &effects)
-        case .extend(let lock, let caller, let ttl):
-            if !requests.change(lock, { $0.extend(for: caller, ttl: ttl, effects: &effects) }) {
+        case .acquire(let session, let request): sessions.acquire(session, request: request, effects: &effects)
+        case .adopt(let session, let request, let adoption):
+            sessions.adopt(session, request: request, adoption: adoption, effects: &effects)
+        case .extend(let session, let caller, let ttl):
+            if !sessions.change(session, { $0.extend(for: caller, ttl: ttl, effects: &effects) }) {
                 answerUnserved(input, effects: &effects)
             }
-        case .detach(let lock):
-            if !requests.change(lock, { $0.detach(effects: &effects) }) { answerUnserved(input, effects: &effects) }
-        case .drop(let lock): requests.change(lock) { $0.drop(effects: &effects) }
-        case .beginWork(let lock): requests.change(lock) { $0.minimumHold.beginWork() }
-        case .release(let lock): requests.release(lock, effects: &effects)
-        case .cancel(let lock): requests.cancel(lock, effects: &effects)
+        case .detach(let session):
+            if !sessions.change(session, { $0.detach(effects: &effects) }) { answerUnserved(input, effects: &effects) }
+        case .drop(let session): sessions.change(session) { $0.drop(effects: &effects) }
+        case .beginWork(let session): sessions.change(session) { $0.minimumHold.beginWork() }
+        case .release(let session): sessions.release(session, effects: &effects)
+        case .cancel(let session): sessions.cancel(session, effects: &effects)
         case .adminRequest(let id, let request): adminRequests.begin(request, id: id, effects: &effects)
         case .connected(let node, let connection, let handshake):
             update(node, effects: &effects) { $0.handleHandshake(handshake, on: connection, into: &$1) }
@@ -150,30 +150,30 @@ extension Engine {
     private func update<Result>(_ node: Int, effects: inout Effects, by input: (inout Node, inout Batch) -> Result)
         -> Result
     {
-        effects.nodes.update(node, isWanted: { requests.locks.wants($0) }, in: &effects.batch, by: input)
+        effects.nodes.update(node, isWanted: { sessions.table.wants($0) }, in: &effects.batch, by: input)
     }
 
     private mutating func route(_ answer: Answer, of node: Int, connection: ConnectionID, effects: inout Effects) {
         // Not through `update`, which would copy the engine for each answer.
-        let match = effects.nodes.update(node, isWanted: { requests.locks.wants($0) }, in: &effects.batch) {
+        let match = effects.nodes.update(node, isWanted: { sessions.table.wants($0) }, in: &effects.batch) {
             node, batch in
-            node.handleAnswer(answer, on: connection, isWanted: { requests.locks.wants($0) }, into: &batch)
+            node.handleAnswer(answer, on: connection, isWanted: { sessions.table.wants($0) }, into: &batch)
         }
         guard let (sent, vote) = match else { return }
         if case .adminRequest(let id) = sent.purpose {
             return adminRequests.record(vote, answer: answer, from: node, id: id, into: &effects.batch)
         }
-        requests.record(vote, reply: (sent.command.verb, answer), from: node, for: sent.purpose, effects: &effects)
+        sessions.record(vote, reply: (sent.command.verb, answer), from: node, for: sent.purpose, effects: &effects)
     }
 
     private mutating func routeNodeEvents(effects: inout Effects) {
         // First, so that a request whose vote fails already knows for how long to wait.
-        if exchange(&effects.batch.hasAvailabilityChanged, with: false) { requests.updateInterruptions(effects) }
+        if exchange(&effects.batch.hasAvailabilityChanged, with: false) { sessions.updateOutageAllowances(effects) }
         while let (node, event) = effects.batch.nodeEvents.popFirst() {
             if case .failed(.adminRequest(let id), let failure) = event {
                 adminRequests.record(.failed(failure), answer: nil, from: node, id: id, into: &effects.batch)
             } else {
-                requests.receive(event, of: node, effects: &effects)
+                sessions.receive(event, of: node, effects: &effects)
             }
         }
     }
@@ -181,7 +181,7 @@ extension Engine {
     /// Follows up one input, or one answer of many, so that a batch has the same effect as its parts one by one.
     private mutating func finishInput(effects: inout Effects) {
         routeNodeEvents(effects: &effects)
-        requests.settle(effects: &effects)
+        sessions.settle(effects: &effects)
         if effects.batch.isShuttingDown { advanceShutdown(effects: &effects) }
     }
 
@@ -191,15 +191,15 @@ extension Engine {
             for _ in 0..<effects.nodes.waitingCount(of: node) + Limits.callsPerTimer {
                 let hasMore = update(node, effects: &effects) { node, batch in
                     node.handleNextDue(
-                        isHolding: requests.isHolding, receivedUntil: min(receivedUntil, batch.now), into: &batch)
+                        isHolding: sessions.isHolding, receivedUntil: min(receivedUntil, batch.now), into: &batch)
                 }
                 routeNodeEvents(effects: &effects)
                 if !hasMore { break }
             }
-            requests.applyChanges(effects: &effects)
+            sessions.applyChanges(effects: &effects)
         }
         adminRequests.handleTimer(&effects.batch)
-        requests.handleTimer(effects: &effects)
+        sessions.handleTimer(effects: &effects)
         effects.nodes.handleSubscriptionsTimer(&effects.batch)
     }
 }
@@ -209,14 +209,14 @@ extension Engine {
 extension Engine {
     private mutating func beginShutdown(effects: inout Effects) {
         guard shutdown == .notRequested else { return }
-        shutdown = .awaitingRequests
+        shutdown = .awaitingSessions
         effects.batch.isShuttingDown = true
-        requests.shutDown(effects: &effects)
+        sessions.shutDown(effects: &effects)
         effects.nodes.hurryProbes(at: effects.batch.context)
     }
 
     private mutating func advanceShutdown(effects: inout Effects) {
-        if shutdown == .awaitingRequests, requests.locks.count == 0 {
+        if shutdown == .awaitingSessions, sessions.table.count == 0 {
             shutdown = .awaitingWrites(until: effects.now + policy.quorumWait)
         }
         guard case .awaitingWrites(let end) = shutdown, !effects.nodes.awaitsWrites(until: end, at: effects.context)
@@ -244,15 +244,15 @@ extension Engine {
     /// Answers an input for a request that is over, or after the shutdown, so that no caller waits forever.
     private mutating func answerUnserved(_ input: Input, effects: inout Effects) {
         switch input {
-        case .acquire(let lock, _), .adopt(let lock, _, _):
-            requests.giveBack(lock)
+        case .acquire(let session, _), .adopt(let session, _, _):
+            sessions.giveBack(session)
             let votes = [Vote](repeating: .failed(.unreachable("shut down")), count: effects.nodes.all.count)
-            effects.answer(.refused(lock, Refusal(reason: .shutDown, attempts: 0, votes: votes)))
-        case .extend(let lock, let caller, _):
+            effects.answer(.refused(session, Refusal(reason: .shutDown, attempts: 0, votes: votes)))
+        case .extend(let session, let caller, _):
             let refusal = ExtensionRefusal(reason: .released, votes: [])
-            effects.answer(.notExtended(lock, refusal, callers: [caller]))
-        case .detach(let lock):
-            effects.answer(.detached(lock, wasHeld: false))
+            effects.answer(.notExtended(session, refusal, callers: [caller]))
+        case .detach(let session):
+            effects.answer(.detached(session, wasHeld: false))
         case .adminRequest(let id, _):
             effects.answer(
                 .adminAnswered(id, AdminRequests.answersAfterShutdown(nodes: effects.nodes.all.count, at: effects.now)))
@@ -269,9 +269,9 @@ extension Engine {
     package var quorum: Quorum { policy.quorum }
 
     /// The owner ID of the request's current attempt; nil if the request is over or has not begun.
-    package func ownerID(of lock: LockID) -> OwnerID? {
-        requests.locks.index(of: lock).flatMap {
-            requests.locks[$0].machine.attempt.number > 0 ? requests.locks[$0].machine.attempt.ownerID : nil
+    package func ownerID(of session: SessionID) -> OwnerID? {
+        sessions.table.index(of: session).flatMap {
+            sessions.table[$0].machine.attempt.number > 0 ? sessions.table[$0].machine.attempt.ownerID : nil
         }
     }
 
@@ -298,17 +298,17 @@ extension Engine {
         return Health(
             voting: voting, hasQuorum: quorum.isMet(byOnly: voting),
             spare: policy.quorum.spare(among: voting),
-            leases: requests.locks.heldCount,
-            waiting: requests.locks.used.count { requests.locks[$0].machine.isUndecided },
+            leases: sessions.table.heldCount,
+            waiting: sessions.table.used.count { sessions.table[$0].machine.isUndecided },
             owedReleases: nodes.all.reduce(0) { $0 + nodes.owedReleases(of: $1) }, commands: nodes.commands)
     }
 
     /// The parts that are due, for the report of an engine that makes no progress: `a lock`, `node 2`.
     package mutating func dueParts(at now: Instant) -> [String] {
         var parts: [String] = []
-        if requests.deadline <= now { parts.append("a lock") }
+        if sessions.deadline <= now { parts.append("a lock") }
         if nodes.subscriptionsDeadline(policy) <= now { parts.append("a subscription") }
-        for node in nodes.all where nodes.deadline(of: node, isHolding: requests.isHolding, policy: policy) <= now {
+        for node in nodes.all where nodes.deadline(of: node, isHolding: sessions.isHolding, policy: policy) <= now {
             parts.append("node \(node)")
         }
         return parts

@@ -1,5 +1,5 @@
 /// Names one lock request for as long as its engine serves it. Never reused.
-package struct LockID: Hashable, Sendable {
+package struct SessionID: Hashable, Sendable {
     /// Counts the requests of its index.
     package let generation: UInt32
     package let index: Int32
@@ -40,12 +40,12 @@ package struct BroadcastID: Hashable, Sendable {
 }
 
 /// Names one use of an index in the table of contentions.
-struct ContentionID: Hashable, Sendable {
+struct LocalQueueID: Hashable, Sendable {
     let index: Int
     let generation: UInt64
 
     /// A name that no contention has.
-    static let none = ContentionID(index: 0, generation: .max)
+    static let none = LocalQueueID(index: 0, generation: .max)
 }
 
 /// A name for an admin request, which the driver chooses.
@@ -59,24 +59,24 @@ package struct AdminRequestID: Hashable, Sendable {
 
 /// What a command that is under way is for.
 enum Purpose: Hashable, Sendable {
-    case attempt(LockID, number: UInt32)
-    case raise(LockID, attempt: UInt32, round: UInt32)
-    case extend(LockID, round: UInt32)
-    case repair(LockID, round: UInt32)
-    case release(LockID)
+    case attempt(SessionID, number: UInt32)
+    case raise(SessionID, attempt: UInt32, round: UInt32)
+    case extend(SessionID, round: UInt32)
+    case repair(SessionID, round: UInt32)
+    case release(SessionID)
     /// See ``HolderLookup``.
-    case lookup(LockID)
+    case lookup(SessionID)
     case adminRequest(AdminRequestID)
     /// Nobody counts its vote.
     case none
 
     var isAdminRequest: Bool { if case .adminRequest = self { true } else { false } }
 
-    var lock: LockID? {
+    var session: SessionID? {
         switch self {
-        case .attempt(let lock, _), .raise(let lock, _, _), .extend(let lock, _), .repair(let lock, _),
-            .release(let lock), .lookup(let lock):
-            lock
+        case .attempt(let session, _), .raise(let session, _, _), .extend(let session, _), .repair(let session, _),
+            .release(let session), .lookup(let session):
+            session
         case .adminRequest, .none: nil
         }
     }

@@ -2,22 +2,22 @@
 package enum Input: Sendable {
     /// Dial the nodes.
     case start
-    case acquire(LockID, AcquireRequest)
+    case acquire(SessionID, AcquireRequest)
     /// Make the lease valid for this TTL from now.
-    case extend(LockID, ExtensionID, ttl: Nanoseconds)
+    case extend(SessionID, ExtensionID, ttl: Nanoseconds)
     /// Make a lease of keys that are on the nodes already, by extending them. Like the other large cases it is on the heap,
     /// because each answer of a node is an input too, and is copied.
-    indirect case adopt(LockID, AcquireRequest, Adoption)
+    indirect case adopt(SessionID, AcquireRequest, Adoption)
     /// Forget a lease, and leave its keys to whoever adopts it.
-    case detach(LockID)
+    case detach(SessionID)
     /// Nobody refers to the lease any more. Its work may go on, so its keys are left to expire.
-    case drop(LockID)
+    case drop(SessionID)
     /// The holder releases. A second release has no effect.
-    case release(LockID)
+    case release(SessionID)
     /// The holder begins its work. Only then does a minimum hold apply.
-    case beginWork(LockID)
+    case beginWork(SessionID)
     /// The caller of acquire stops waiting. No effect once it has its answer.
-    case cancel(LockID)
+    case cancel(SessionID)
     /// Ask all nodes something that no lock request needs.
     case adminRequest(AdminRequestID, AdminRequest)
     /// The node is dialled, authenticated and identified.
@@ -74,50 +74,50 @@ package struct BroadcastPart: Sendable {
 
 /// An answer to a caller.
 package enum CallerAnswer: Sendable {
-    case granted(LockID, Grant, OwnerID)
-    case refused(LockID, Refusal)
+    case granted(SessionID, Grant, OwnerID)
+    case refused(SessionID, Refusal)
     /// The lease is extended. There are no callers if it was renewed.
-    case extended(LockID, validUntil: Instant, callers: [ExtensionID])
-    case notExtended(LockID, ExtensionRefusal, callers: [ExtensionID])
+    case extended(SessionID, validUntil: Instant, callers: [ExtensionID])
+    case notExtended(SessionID, ExtensionRefusal, callers: [ExtensionID])
     /// The client's wall clock gained on its boot clock, so the lease is checked again. Until it is extended or lost,
     /// it is valid only until this instant, which may have come.
-    case validityReduced(LockID, validUntil: Instant)
-    case lost(LockID, Loss)
+    case validityReduced(SessionID, validUntil: Instant)
+    case lost(SessionID, Loss)
     /// The release has found that a quorum lacks the key, although the lease was valid. ``released(_:)`` follows.
-    case foundGone(LockID, Loss)
+    case foundGone(SessionID, Loss)
     /// The client is shutting down, so the holder is to end its work and release. The lease stays held.
-    case stepsDown(LockID)
+    case stepsDown(SessionID)
     /// No quorum is known to have the rest of the minimum hold. ``released(_:)`` follows.
-    case minimumHoldNotKept(LockID)
+    case minimumHoldNotKept(SessionID)
     /// A quorum confirmed the release, or the result of every node is known. The request is over.
-    case released(LockID)
+    case released(SessionID)
     /// Whether the lease is forgotten; if not, it was not held any more.
-    case detached(LockID, wasHeld: Bool)
+    case detached(SessionID, wasHeld: Bool)
     /// What each node answered.
     case adminAnswered(AdminRequestID, [AdminRequest.Answers])
 }
 
 /// A report to observers. Decisions never depend on it.
 package enum Report: Sendable {
-    case attempt(LockID, number: Int)
-    case vote(LockID, node: Int, Vote)
+    case attempt(SessionID, number: Int)
+    case vote(SessionID, node: Int, Vote)
     /// A fencing token was too low; this one is offered to these nodes.
-    case raised(LockID, number: Int64, nodes: NodeSet)
+    case raised(SessionID, number: Int64, nodes: NodeSet)
     /// This many requests are ahead, counting the holder: in this process, or in the nodes' wait queues.
-    case queued(LockID, behind: Int)
+    case queued(SessionID, behind: Int)
     /// `waited`: the time since the request.
-    case refused(LockID, Refusal, retryAt: Instant?, waited: Nanoseconds)
+    case refused(SessionID, Refusal, retryAt: Instant?, waited: Nanoseconds)
     /// An attempt of a request without a deadline has failed. No error will tell its caller why.
-    case stillWaiting(LockID, Refusal)
-    case granted(LockID, Grant, OwnerID, waited: Nanoseconds)
-    case extended(LockID, validUntil: Instant, votes: [Vote])
-    case notExtended(LockID, ExtensionRefusal)
-    case repaired(LockID, node: Int)
+    case stillWaiting(SessionID, Refusal)
+    case granted(SessionID, Grant, OwnerID, waited: Nanoseconds)
+    case extended(SessionID, validUntil: Instant, votes: [Vote])
+    case notExtended(SessionID, ExtensionRefusal)
+    case repaired(SessionID, node: Int)
     /// `held`: the time since the grant.
-    case lost(LockID, Loss, held: Nanoseconds)
-    case released(LockID, held: Nanoseconds)
+    case lost(SessionID, Loss, held: Nanoseconds)
+    case released(SessionID, held: Nanoseconds)
     /// No quorum has confirmed the release. It is repeated; see ``Outbox``.
-    case releaseFailed(LockID, held: Nanoseconds)
+    case releaseFailed(SessionID, held: Nanoseconds)
     case connected(node: Int)
     /// Once for each outage, and once more for each change of its kind.
     case disconnected(node: Int, reason: String, retryAt: Instant)

@@ -65,7 +65,7 @@ package enum Limits {
     package static let commandsBeforeRepairs = 1_024
 
     /// Requests that an engine serves at the same time: waiting, held or being released.
-    package static let locks = 1 << 24
+    package static let sessions = 1 << 24
 
     /// Resources that one process subscribes to. Requests for further resources poll, and stay out of the wait queues.
     package static let watchedResources = 65_536
@@ -74,13 +74,13 @@ package enum Limits {
     package static let shortestWatchedWait = Nanoseconds.milliseconds(5)
 
     /// How long a resource is remembered, and subscribed to, after its last use, if others contended for it.
-    package static let contentionLinger = Nanoseconds.seconds(1)
+    package static let localQueueLinger = Nanoseconds.seconds(1)
 
     /// How long subscription connections are kept after the last subscription.
     package static let listenerLinger = Nanoseconds.seconds(30)
 
     /// How long a node that has refused a subscription is sent no other.
-    static let deniedSubscriptionPause = Nanoseconds.seconds(30)
+    static let deniedSubscriptionDelay = Nanoseconds.seconds(30)
 
     package static let longestTTL = Nanoseconds.seconds(86_400)
 
@@ -99,7 +99,7 @@ package enum Limits {
     /// How often a reclaim is tried within the short quarantine.
     static let reclaimTries: Int64 = 15
 
-    /// The time between two dials of a ``Confirmation`` that has evidence.
+    /// The time between two dials of a ``PrimaryCheck`` that has evidence.
     static let dialIntervalWithEvidence = Nanoseconds.seconds(16)
 
     /// For how long a missing replica may be about to replace its primary. Sentinel takes 30 s to notice a failure by default, and some

@@ -11,15 +11,15 @@ package final class Policy: Sendable {
     package let quorum: Quorum
     /// Whether every quorum has a node with a ``WaitQueue``.
     let hasQueues: Bool
-    /// The nodes whose votes need a recent ``Confirmation``.
-    let needingConfirmation: NodeSet
+    /// The nodes whose votes need a recent ``PrimaryCheck``.
+    let needingPrimaryCheck: NodeSet
 
     // MARK: Slow nodes
 
     /// How long a command may take before its node is late: the setting, for each round trip that the slowest store needs.
     package let nodeTimeout: Nanoseconds
     /// For how long a caller waits for the answers of late nodes: 3 s by default.
-    package let patience: Nanoseconds
+    package let lateReplyTimeout: Nanoseconds
     /// An answer that takes longer shows an overload, and not just distance: 2 s by default. SQL servers and etcd get the whole patience,
     /// because a command waits there for the transaction before its own.
     let overloadDelay: Nanoseconds
@@ -34,12 +34,12 @@ package final class Policy: Sendable {
 
     // MARK: Nodes that lose data
 
-    /// For how long votes count after a ``Confirmation``: 2.5 s by default.
-    let confirmationLifetime: Nanoseconds
+    /// For how long votes count after a ``PrimaryCheck``: 2.5 s by default.
+    let primaryCheckLifetime: Nanoseconds
     /// The time between two regular probes of a server: 1 s by default.
     let probeInterval: Nanoseconds
-    /// The shortest time between two dials of a ``Confirmation``: 0.5 s by default.
-    let dialPause: Nanoseconds
+    /// The shortest time between two dials of a ``PrimaryCheck``: 0.5 s by default.
+    let dialSpacing: Nanoseconds
     package let longestAttempt: Nanoseconds
     /// By how much the ``nodeTimeout`` is below its default; see ``VetoTimeout``.
     let vetoAllowance: Nanoseconds
@@ -69,23 +69,23 @@ package final class Policy: Sendable {
         let all = NodeSet(first: nodeCount)
         // Queues keep no order if a request can win a list without them.
         hasQueues = !quorum.isMetInOneList(by: all.filter { !stores[$0].hasAllModes })
-        needingConfirmation = all.filter { settings.quarantines && stores[$0].canBeDeposed }
+        needingPrimaryCheck = all.filter { settings.quarantines && stores[$0].canBeDeposed }
 
         let roundTrips = stores.map(\.roundTrips).reduce(1, max)
         nodeTimeout = settings.nodeTimeout * roundTrips
         vetoAllowance = max(Settings.standard.nodeTimeout * roundTrips - nodeTimeout, .zero)
-        patience = Rules.patience(nodeTimeout: nodeTimeout)
-        overloadDelay = min(max(patience * 2 / 3, nodeTimeout * 2), patience)
-        outageWindow = (settings.connectTimeout + patience) * 2
+        lateReplyTimeout = Rules.lateReplyTimeout(nodeTimeout: nodeTimeout)
+        overloadDelay = min(max(lateReplyTimeout * 2 / 3, nodeTimeout * 2), lateReplyTimeout)
+        outageWindow = (settings.connectTimeout + lateReplyTimeout) * 2
         silenceTimeout = max(.seconds(30), max(settings.nodeTimeout * 10, settings.connectTimeout))
         slowDialAllowance = stores.map(\.shortestDialTimeout).reduce(.zero, max)
-        quorumWait = max(settings.connectTimeout, slowDialAllowance) + patience
+        quorumWait = max(settings.connectTimeout, slowDialAllowance) + lateReplyTimeout
 
         // Safety needs these to be shorter than the quarantine, so they are fractions of it, and no other setting has a part in them.
         let reaction = settings.quarantineTimes.reaction
-        confirmationLifetime = reaction * 5 / 6
+        primaryCheckLifetime = reaction * 5 / 6
         probeInterval = reaction / 3
-        dialPause = reaction / 6
+        dialSpacing = reaction / 6
         longestAttempt = Rules.longestAttempt(settings)
     }
 
@@ -95,7 +95,7 @@ package final class Policy: Sendable {
     /// After this much silence, a new connection that answers replaces the open one: 1 s by default. MySQL and etcd answer a new
     /// connection while a slow commit blocks the open one, so they get the whole patience.
     func silenceBeforeReplacement(of node: Int) -> Nanoseconds {
-        max(max(nodeTimeout * 2, probeInterval), stores[node].isPipelined ? .zero : patience)
+        max(max(nodeTimeout * 2, probeInterval), stores[node].isPipelined ? .zero : lateReplyTimeout)
     }
 
     func retryDelay(random: UInt64) -> Nanoseconds {

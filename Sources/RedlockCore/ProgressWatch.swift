@@ -7,7 +7,7 @@ package struct ProgressWatch: Sendable {
     /// Timer inputs in a row after which the engine was still due.
     private var idleTimers = 0
     /// The earliest instant of the next timer input.
-    private var pausedUntil = Instant(nanoseconds: .min)
+    private var sleepsUntil = Instant(nanoseconds: .min)
     private var isReported = false
 
     package init() {}
@@ -23,17 +23,17 @@ package struct ProgressWatch: Sendable {
     package mutating func countTimer(at now: Instant, nextDeadline deadline: Instant) -> Bool {
         guard deadline <= now else {
             idleTimers = 0
-            pausedUntil = Instant(nanoseconds: .min)
+            sleepsUntil = Instant(nanoseconds: .min)
             return false
         }
         idleTimers += 1
         guard idleTimers >= Limits.idleTimers else { return false }
         let doublings = min(idleTimers - Limits.idleTimers, 10)
-        pausedUntil = now + min(Limits.firstIdleDelay * (1 << Int64(doublings)), Limits.longestIdleDelay)
+        sleepsUntil = now + min(Limits.firstIdleDelay * (1 << Int64(doublings)), Limits.longestIdleDelay)
         defer { isReported = true }
         return !isReported
     }
 
     /// When the driver must pass the next timer input to an engine with this deadline.
-    package func wakeTime(for deadline: Instant) -> Instant { max(deadline, pausedUntil) }
+    package func wakeTime(for deadline: Instant) -> Instant { max(deadline, sleepsUntil) }
 }

@@ -2,7 +2,7 @@
 package struct AcquireRequest: Hashable, Sendable {
     package var key: [UInt8]
     package var ttl: Nanoseconds
-    /// The last attempt begins at this instant, which an ``Interruption`` moves. Only split votes, or a wait for capacity, lead to later ones.
+    /// The last attempt begins at this instant, which an ``OutageAllowance`` moves. Only split votes, or a wait for capacity, lead to later ones.
     package var deadline: Instant
     package var mode: Mode
     package var workload: Workload

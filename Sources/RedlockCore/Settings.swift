@@ -5,11 +5,11 @@ package struct Settings: Sendable {
     package static let standard = Settings()
     package static let defaultTTL = Nanoseconds.seconds(30)
 
-    /// How long one round trip may take before the node is late; see Patience.swift.
+    /// How long one round trip may take before the node is late; see LateReplies.swift.
     package var nodeTimeout = Nanoseconds.milliseconds(500)
     /// How long a node may take to be connected and identified.
     package var connectTimeout = Nanoseconds.seconds(2)
-    /// Whether a node that may have lost locks grants no new ones for a time; see ``NodeMemory``.
+    /// Whether a node that may have lost locks grants no new ones for a time; see ``DataLossTracker``.
     package var quarantines = true
     /// The recovery time also applies with the quarantine off, to aliases.
     package var quarantineTimes = QuarantineTimes.standard

@@ -11,25 +11,25 @@ enum EtcdCluster {
     /// - Parameters:
     ///   - status: The answer to `/v3/maintenance/status`; null if the user may not ask for it.
     ///   - hasAllHistory: Whether the cluster is known to have never compacted a long history.
-    static func remarks(status: JSON, hasAllHistory: Bool) -> [NodeFacts.Remark] {
+    static func remarks(status: JSON, hasAllHistory: Bool) -> [ServerInfo.Remark] {
         let size = status.integer("dbSize") ?? 0
         let quota = status.integer("dbSizeQuota") ?? Self.defaultQuotaBytes
         let risk =
             "Each lock adds about 300 bytes to the history. Once the quota is reached, locks cannot be acquired or renewed."
         let compact = "Start the members with `--auto-compaction-mode=periodic --auto-compaction-retention=5m`."
-        var remarks: [NodeFacts.Remark] = []
+        var remarks: [ServerInfo.Remark] = []
         if status.elements(of: "errors").contains(where: { $0.compact.contains("NOSPACE") }) {
             remarks.append(
-                NodeFacts.Remark(
+                ServerInfo.Remark(
                     seen: "the etcd database is full (alarm NOSPACE)", risk: "Locks cannot be acquired or renewed.",
                     change: "Run `etcdctl compact`, `etcdctl defrag --cluster` and `etcdctl alarm disarm`. \(compact)",
                     costsVote: true))
         } else if quota > 0, size > quota / 4 * 3 {
             let seen = "the etcd database uses \(size >> 20) MiB of an assumed \(quota >> 20) MiB quota"
             remarks.append(
-                NodeFacts.Remark(seen: seen, risk: risk, change: "\(compact) Then run `etcdctl defrag --cluster`."))
+                ServerInfo.Remark(seen: seen, risk: risk, change: "\(compact) Then run `etcdctl defrag --cluster`."))
         } else if hasAllHistory {
-            remarks.append(NodeFacts.Remark(seen: "etcd has never compacted its history", risk: risk, change: compact))
+            remarks.append(ServerInfo.Remark(seen: "etcd has never compacted its history", risk: risk, change: compact))
         }
         return remarks
     }

@@ -34,11 +34,11 @@ package enum EtcdCounters {
             defer { client.end() }
             guard let now = try client.open() else { throw EtcdFailure(text: "responses have no Date header") }
             let horizon = min(cutoff, now * 1_000_000 - age.count / 1_000)
-            let bound = EtcdScript.text(of: horizon)
+            let bound = EtcdCommandPlan.text(of: horizon)
             let read = try client.ask(
                 "/v3/kv/txn", request: EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.lowWaterMark)]))
-            let text = read.value.responses.first?.pair?.value ?? EtcdScript.text(of: 0)
-            guard let lowWaterMark = EtcdScript.token(of: text), lowWaterMark <= LowWaterMark.highest else {
+            let text = read.value.responses.first?.pair?.value ?? EtcdCommandPlan.text(of: 0)
+            guard let lowWaterMark = EtcdCommandPlan.token(of: text), lowWaterMark <= LowWaterMark.highest else {
                 throw EtcdFailure(text: LowWaterMark.refusal)
             }
             if !isDry {

@@ -4,8 +4,8 @@ internal import RedlockCore
 enum EtcdKeys {
     static let prefix = "redlock/"
 
-    /// The ``NodeRecord``.
-    static let record = [UInt8]((prefix + "identity").utf8)
+    /// The ``DataLossMarker``.
+    static let marker = [UInt8]((prefix + "identity").utf8)
     static let locks = [UInt8]((prefix + "lock/").utf8)
 
     /// Its value is `OWNER LABEL`, as ``StoredValue`` has it. It belongs to a lease.

@@ -1,7 +1,7 @@
 /// The leases of one link, by the TTL of their keys in seconds. Times are in nanoseconds.
 struct EtcdLeases {
     private struct Lease {
-        var context: EtcdScript.Context
+        var context: EtcdCommandPlan.Context
         /// It serves the commands that were given before this time.
         let end: Int64
     }
@@ -23,7 +23,7 @@ struct EtcdLeases {
     /// The lease for a command that was given at this time; nil if there is none.
     ///
     /// A key only has to last its TTL from then. So a lease does not become too old for a command that waits, however long its grant takes.
-    func context(for seconds: Int64, givenAt time: Int64) -> EtcdScript.Context? {
+    func context(for seconds: Int64, givenAt time: Int64) -> EtcdCommandPlan.Context? {
         granted[seconds].flatMap { time < $0.end ? $0.context : nil }
     }
 
@@ -32,7 +32,8 @@ struct EtcdLeases {
         var generator = SystemRandomNumberGenerator()
         let id = EtcdLease.makeID(seconds: seconds, using: &generator)
         asked[seconds] = Lease(
-            context: EtcdScript.Context(lease: id, revision: revision), end: now + EtcdLease.sharing * 1_000_000_000)
+            context: EtcdCommandPlan.Context(lease: id, revision: revision),
+            end: now + EtcdLease.sharing * 1_000_000_000)
         return id
     }
 

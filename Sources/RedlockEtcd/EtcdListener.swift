@@ -7,13 +7,13 @@ internal import RedlockIO
 /// expired.
 final class EtcdListener {
     private let session: EtcdSession
-    private let handler: (LinkEvent) -> Void
+    private let handler: (ConnectionEvent) -> Void
     private var isOpen = false
     private var keys: Set<[UInt8]> = []
     /// Answers to subscriptions, which ``flush()`` delivers.
     private var answers: [Push] = []
 
-    init(_ session: EtcdSession, handler: @escaping (LinkEvent) -> Void) {
+    init(_ session: EtcdSession, handler: @escaping (ConnectionEvent) -> Void) {
         self.session = session
         self.handler = handler
     }
@@ -40,7 +40,7 @@ final class EtcdListener {
             }
             if part["created"] == .bool(true) {
                 isOpen = true
-                return handler(.connected(.server(NodeFacts())))
+                return handler(.connected(.server(ServerInfo())))
             }
             let pushes = part.elements(of: "events").compactMap { push($0["kv"] ?? .null) }
             if !pushes.isEmpty { handler(.pushes(pushes)) }

@@ -31,7 +31,7 @@ struct EtcdQueue {
             case answered(Answer)
         }
 
-        var script: EtcdScript
+        var plan: EtcdCommandPlan
         let givenAt: Int64
         /// When it was given, or came back from its last transaction.
         var readyAt: Int64
@@ -67,15 +67,15 @@ struct EtcdQueue {
         leases = EtcdLeases(revision: revision)
     }
 
-    mutating func take(_ script: EtcdScript, at now: Int64) {
-        var entry = Entry(script: script, givenAt: now, readyAt: now)
+    mutating func take(_ plan: EtcdCommandPlan, at now: Int64) {
+        var entry = Entry(plan: plan, givenAt: now, readyAt: now)
         defer { entries.append(entry) }
-        if script.request == nil, case .answer(let answer) = script.outcome(.null, 0) {
+        if plan.request == nil, case .answer(let answer) = plan.outcome(.null, 0) {
             return entry.state = .answered(answer)
         }
-        guard let command = script.command else { return }
+        guard let command = plan.command else { return }
         let acquire = unsentAcquires.removeValue(forKey: command.ownerID)
-        if script.isAcquire { unsentAcquires[command.ownerID] = answered + entries.count }
+        if plan.isAcquire { unsentAcquires[command.ownerID] = answered + entries.count }
         // Otherwise many requests for one resource that are cancelled at once would each take two transactions.
         if case .release(.nothing) = command.verb, let acquire {
             fail(acquire - answered, reason: "not sent, because the lock was already released")
@@ -97,7 +97,7 @@ struct EtcdQueue {
 
     private mutating func setState(_ state: Entry.State, of index: Int) {
         entries[index].state = state
-        if let ownerID = entries[index].script.command?.ownerID, unsentAcquires[ownerID] == answered + index {
+        if let ownerID = entries[index].plan.command?.ownerID, unsentAcquires[ownerID] == answered + index {
             unsentAcquires[ownerID] = nil
         }
     }
@@ -142,19 +142,19 @@ extension EtcdQueue {
     }
 
     /// Nil if the command lacks its lease.
-    private func context(of entry: Entry) -> EtcdScript.Context? {
-        guard let seconds = entry.script.seconds else { return EtcdScript.Context(lease: 0, revision: 0) }
+    private func context(of entry: Entry) -> EtcdCommandPlan.Context? {
+        guard let seconds = entry.plan.seconds else { return EtcdCommandPlan.Context(lease: 0, revision: 0) }
         return leases.context(for: seconds, givenAt: entry.readyAt)
     }
 
     private mutating func beginTransaction(at now: Int64) -> [Request] {
         guard transaction == nil else { return [] }
         var written: Set<[UInt8]> = []
-        var first: [(index: Int, context: EtcdScript.Context)] = []
+        var first: [(index: Int, context: EtcdCommandPlan.Context)] = []
         var retries = first
-        for (index, entry) in entries.enumerated() where entry.isUnsent && !written.contains(entry.script.key) {
+        for (index, entry) in entries.enumerated() where entry.isUnsent && !written.contains(entry.plan.key) {
             guard first.count < Self.commandsPerTransaction else { break }
-            if entry.script.writes { written.insert(entry.script.key) }
+            if entry.plan.writes { written.insert(entry.plan.key) }
             guard let context = context(of: entry) else { continue }
             if entry.tries == 0 { first.append((index, context)) } else { retries.append((index, context)) }
         }
@@ -162,16 +162,16 @@ extension EtcdQueue {
         guard !chosen.isEmpty else { return [] }
         transaction = (chosen.map { answered + $0.index }, now)
         for (index, _) in chosen { setState(.sent, of: index) }
-        return [.transaction(chosen.map { entries[$0.index].script.request!($0.context) })]
+        return [.transaction(chosen.map { entries[$0.index].plan.request!($0.context) })]
     }
 
     private mutating func beginGrants(at now: Int64) -> [Request] {
         var lacking = entries.indices.filter { entries[$0].isUnsent && context(of: entries[$0]) == nil }
         // Locks that are held come first.
-        lacking = lacking.filter { !entries[$0].script.isAcquire } + lacking.filter { entries[$0].script.isAcquire }
+        lacking = lacking.filter { !entries[$0].plan.isAcquire } + lacking.filter { entries[$0].plan.isAcquire }
         var requests: [Request] = []
         for index in lacking {
-            guard let seconds = entries[index].script.seconds, !leases.isAsked(seconds) else { continue }
+            guard let seconds = entries[index].plan.seconds, !leases.isAsked(seconds) else { continue }
             if leases.askedCount < Self.requestsAtOnce {
                 requests.append(.grant(id: leases.ask(seconds, at: now), seconds: seconds))
             } else {
@@ -197,13 +197,13 @@ extension EtcdQueue {
     mutating func endTransaction(_ results: [JSON], revision: Int64, date: Int64, at now: Int64) {
         leases.observe(revision: revision, at: now)
         for (index, result) in zip(takeTransaction(at: now), results) {
-            switch entries[index].script.outcome(result, date) {
+            switch entries[index].plan.outcome(result, date) {
             case .answer(let answer): entries[index].state = .answered(answer)
             case .ask(let lease, let answer):
                 entries[index].state = .asking(lease: lease, answer)
                 entries[index].isDelayed = true
-            case .instead(let script):
-                entries[index].script = script
+            case .instead(let plan):
+                entries[index].plan = plan
                 sendAgain(index, orFailWith: "too many concurrent changes to the key", at: now)
             }
         }
@@ -236,7 +236,7 @@ extension EtcdQueue {
         entries[index].state = .unsent
         entries[index].readyAt = now
         // A release that needs no lease is sent, however late.
-        entries[index].isDelayed = entries[index].script.seconds != nil
+        entries[index].isDelayed = entries[index].plan.seconds != nil
         if entries[index].tries == Self.tries { fail(index, reason: reason) }
     }
 
@@ -244,7 +244,7 @@ extension EtcdQueue {
 
     mutating func failGrant(_ seconds: Int64, kind: NodeError.Kind, reason: String) {
         leases.endGrant(seconds, isGranted: false)
-        for (index, entry) in entries.enumerated() where entry.isUnsent && entry.script.seconds == seconds {
+        for (index, entry) in entries.enumerated() where entry.isUnsent && entry.plan.seconds == seconds {
             if context(of: entry) == nil { fail(index, reason: reason, kind: kind) }
         }
     }

@@ -71,7 +71,7 @@ final class EtcdSearch {
         candidates += 1
         session.signIn { [self] result in
             if case .failure(let failure) = result { return dropCandidate(failure) }
-            session.ask("/v3/kv/txn", request: EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.record)])) {
+            session.ask("/v3/kv/txn", request: EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.marker)])) {
                 [self] answer in
                 switch answer {
                 case .success(let (value, date)): take(Finding(session: session, answer: value, date: date))

@@ -9,7 +9,7 @@ package final class PacedTask: Sendable {
     @TaskLocal package static var current: PacedTask?
 
     /// For how long a clock waits for the user's code, in real time.
-    package static let patience = Duration.seconds(1)
+    package static let userCodeTimeout = Duration.seconds(1)
 
     private struct State {
         /// A count and no flag, because a task may be resumed before it has noted that it waits.
@@ -52,12 +52,12 @@ package final class PacedTask: Sendable {
     }
 
     /// Gives code that has been cancelled the ``patience`` again.
-    package func renewPatience() { state.withLock { $0.resumedAt = .now } }
+    package func restartTimeout() { state.withLock { $0.resumedAt = .now } }
 
     /// Whether the task runs, or has run since that instant.
     func holdsClock(since start: ContinuousClock.Instant) -> Bool {
         state.withLock { state in
-            let isOverdue = state.isInUserCode && state.resumedAt + Self.patience < .now
+            let isOverdue = state.isInUserCode && state.resumedAt + Self.userCodeTimeout < .now
             return state.resumedAt >= start || state.running > 0 && !isOverdue
         }
     }

@@ -67,7 +67,7 @@ package struct JobMachine: Sendable {
         // The fastest quorum may have a node whose record cannot be read.
         request.endsAtQuorum = !hasFailedOnce
         // On a slow server, each retry would time out as the first try has.
-        request.outlastsPatience = hasFailedOnce
+        request.waitsForLateReplies = hasFailedOnce
         return request
     }
 
@@ -136,7 +136,7 @@ package struct JobMachine: Sendable {
         case .tooLate:
             record.pendingFrom = record.pendingFrom ?? times.last
             skipped = record.skipRuns(before: times.next)
-        case .done, .pausing, .gaveUp: break
+        case .done, .backingOff, .gaveUp: break
         }
     }
 

@@ -3,7 +3,7 @@ package struct RunRequest: Sendable {
     /// By how much the wall clocks of two processes may differ, without one repeating a run that the other has done.
     package static let longestClockDifference: Int64 = 3_600_000
     /// The pause between two attempts stops growing here, as in a Kubernetes Job.
-    package static let longestPause: Int64 = 360_000
+    package static let longestDelay: Int64 = 360_000
     /// The attempts of a scheduled run by default: the first, and the six retries of a Kubernetes Job.
     package static let scheduledAttempts = 7
 
@@ -13,7 +13,7 @@ package struct RunRequest: Sendable {
     /// The pause after the first failure. It doubles with each further one.
     package let retryDelay: Int64
     /// For how long the nodes remember the run, at least; nil for as long as anybody may ask for it.
-    package let memory: Int64?
+    package let retention: Int64?
     /// Whether to make one more attempt, whatever the record says. Only its success changes what other processes do.
     package var isRerun = false
     /// How long after the due time the first attempt may begin; nil for no limit.
@@ -22,11 +22,11 @@ package struct RunRequest: Sendable {
     package var scheduledSince: Int64?
 
     /// - Parameter attempts: Nil for the default. A named run then has no limit, because no later run would replace it.
-    package init(_ run: Run, attempts: Int?, retryDelay: Int64, memory: Int64?) {
+    package init(_ run: Run, attempts: Int?, retryDelay: Int64, retention: Int64?) {
         self.run = run
         self.attempts = attempts ?? (run.times == nil ? .max : Self.scheduledAttempts)
         self.retryDelay = retryDelay
-        self.memory = memory
+        self.retention = retention
     }
 
     package enum Decision: Hashable, Sendable {
@@ -39,7 +39,7 @@ package struct RunRequest: Sendable {
         /// This attempt has succeeded.
         case done(RunAttempt)
         /// The last attempt has failed. Ask again after this time.
-        case pausing(Int64)
+        case backingOff(Int64)
         /// The last attempt that is allowed has failed.
         case gaveUp(RunAttempt)
         /// A later run is due, or the starting deadline has passed.
@@ -50,8 +50,8 @@ package struct RunRequest: Sendable {
 
     /// For how long the nodes keep the key of the run: also until the next run is due on a clock that is behind. Nil is forever.
     var lifetime: Int64? {
-        guard let times = run.times else { return memory }
-        return max(memory ?? 0, times.next - times.last + Self.longestClockDifference)
+        guard let times = run.times else { return retention }
+        return max(retention ?? 0, times.next - times.last + Self.longestClockDifference)
     }
 
     /// Decides whether an attempt is due.
@@ -66,8 +66,8 @@ package struct RunRequest: Sendable {
         guard let previous else { return decideFirstAttempt(in: record, at: now) }
         guard previous.outcome != .interrupted else { return .begin(attempt: previous.number) }
         guard previous.number < attempts else { return .decline(.gaveUp(previous)) }
-        let pause = remainingPause(after: previous, at: now)
-        return pause > 0 ? .decline(.pausing(pause)) : .begin(attempt: previous.number + 1)
+        let delay = remainingDelay(after: previous, at: now)
+        return delay > 0 ? .decline(.backingOff(delay)) : .begin(attempt: previous.number + 1)
     }
 
     private func decideFirstAttempt(in record: JobRecord, at now: Int64) -> Decision {
@@ -79,16 +79,16 @@ package struct RunRequest: Sendable {
         return .begin(attempt: 1)
     }
 
-    package func pause(after failure: RunAttempt) -> Int64 {
-        min(retryDelay << min(failure.number - 1, 20), max(Self.longestPause, retryDelay))
+    package func delay(after failure: RunAttempt) -> Int64 {
+        min(retryDelay << min(failure.number - 1, 20), max(Self.longestDelay, retryDelay))
     }
 
-    private func remainingPause(after failure: RunAttempt, at now: Int64) -> Int64 {
+    private func remainingDelay(after failure: RunAttempt, at now: Int64) -> Int64 {
         // Without a recorded end, the wait for the lock to expire has been the pause.
         guard let end = failure.endedAt else { return 0 }
-        let pause = pause(after: failure)
+        let delay = delay(after: failure)
         // An end that is far in the future comes from a wrong clock.
-        guard end - now < pause else { return 0 }
-        return min(end + pause, run.times?.next ?? .max) - now
+        guard end - now < delay else { return 0 }
+        return min(end + delay, run.times?.next ?? .max) - now
     }
 }

@@ -10,7 +10,7 @@ extension Capabilities {
 
     /// What a node of the store says where ``StoredKeys`` gives this answer.
     package func reported(_ answer: Answer) -> Answer {
-        guard self == .etcd, case .refused(let obstacle, let remaining?, let owner, _) = answer else { return answer }
-        return .refused(obstacle, remaining: .seconds(remaining.count / 1_000_000_000 + 1), owner: owner)
+        guard self == .etcd, case .refused(let blocker, let remaining?, let owner, _) = answer else { return answer }
+        return .refused(blocker, remaining: .seconds(remaining.count / 1_000_000_000 + 1), owner: owner)
     }
 }

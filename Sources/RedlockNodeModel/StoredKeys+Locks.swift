@@ -84,7 +84,7 @@ extension StoredKeys {
             let name = taken
                 ?? resources.firstIndex(where: { entry(at: 0, of: $0, before: command.order, wall: wall) != nil })
         else { return nil }
-        let obstacle: Obstacle = taken == nil ? .waiter : resources.count == 1 ? .holder : .name(UInt8(name))
+        let blocker: Blocker = taken == nil ? .waiter : resources.count == 1 ? .holder : .name(UInt8(name))
         for resource in resources {
             let waitsHere = resource == resources[name]
             if waitsHere { join(command, resource: resource, at: wall) } else { leave(command, resource: resource) }
@@ -92,7 +92,7 @@ extension StoredKeys {
         }
         let key = keys[resources[name]]
         return .refused(
-            obstacle, milliseconds: (key?.expiresAt ?? wall) - wall, owner: key?.owner ?? .anonymous,
+            blocker, milliseconds: (key?.expiresAt ?? wall) - wall, owner: key?.owner ?? .anonymous,
             ahead: countAhead(of: command, resource: resources[name], at: wall))
     }
 

@@ -80,22 +80,22 @@ extension StoredKeys {
         of command: Command, resource: Int, holders: [SharedHolder], permit: UInt16?, isOther: Bool, at wall: Int64
     ) -> Answer? {
         let want = Want(command.mode)
-        let obstacle: Obstacle
+        let blocker: Blocker
         let end: Int64
         let owner: OwnerID?
         if isOther, let key = keys[resource] {
-            obstacle = .holder
+            blocker = .holder
             end = key.expiresAt
             owner = key.owner
         } else if room(for: want, beside: holders) > 0,
             let entry = firstNotPassed(by: command, resource: resource, holders: holders, at: wall)
         {
-            obstacle = .waiter
+            blocker = .waiter
             end = entry.expiresAt
             owner = nil
         } else if isTaken(permit, want: want, others: holders), let count = want.permits {
             let free = (0..<count).map { number in !holders.contains { $0.permit.map(Int.init) == number } }
-            obstacle = .permitTaken(free: free)
+            blocker = .permitTaken(free: free)
             end = holders.map(\.expiresAt).min() ?? wall
             owner = holders.first { $0.permit == permit }?.ownerID
         } else {
@@ -104,7 +104,7 @@ extension StoredKeys {
         join(command, resource: resource, at: wall)
         serveHead(after: command, resource: resource, mayShare: false, at: wall)
         return .refused(
-            obstacle, milliseconds: end - wall, owner: owner ?? .anonymous,
+            blocker, milliseconds: end - wall, owner: owner ?? .anonymous,
             ahead: countAhead(of: command, resource: resource, at: wall))
     }
 

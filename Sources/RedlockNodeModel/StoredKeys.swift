@@ -98,8 +98,8 @@ package struct StoredKeys: Sendable {
     package internal(set) var counters: [Int64]
     /// The lower bound for a resource without a fencing counter: at or above every deleted counter.
     package internal(set) var lowWaterMark: Int64 = 0
-    /// The text of the ``NodeRecord``.
-    package var record: String?
+    /// The text of the ``DataLossMarker``.
+    package var marker: String?
     package var values = StoredValues()
     var scripts: Set<Script> = []
     /// Scripts that the server has lost, while the links of its clients take them for loaded.
@@ -204,7 +204,7 @@ extension StoredKeys {
     package mutating func forgetAll() {
         for resource in keys.indices { forgetWithCounter(resource) }
         lowWaterMark = 0
-        record = nil
+        marker = nil
         values = StoredValues()
     }
 
@@ -276,10 +276,10 @@ extension StoredKeys {
     ) -> (answer: Answer, effect: Effect) {
         if let error = refusal(of: command) { return (.error(error), .nothing) }
         if command.operation == .ask(.clock) { return (.clock(microseconds: reading / 1_000), .nothing) }
-        if case .replaceRecord(let text, let expected) = command.operation {
+        if case .replaceMarker(let text, let expected) = command.operation {
             if let error = writeError { return (.error(error), .nothing) }
-            guard record == expected else { return (.refused(), .nothing) }
-            record = text
+            guard marker == expected else { return (.refused(), .nothing) }
+            marker = text
             return (.granted, .nothing)
         }
         if command.operation == .ask(.value) {
@@ -300,7 +300,7 @@ extension StoredKeys {
             guard loadScript(of: command) else { return (Self.unknownScript, .nothing) }
             return executeOnSharedHolders(command, origin: origin, resource: resource, at: Self.wall(reading))
         case .ask(.key): return (.key(report(resource, at: Self.wall(reading))), .nothing)
-        case .ask, .write, .replaceRecord: preconditionFailure("this command must be handled by the server model")
+        case .ask, .write, .replaceMarker: preconditionFailure("this command must be handled by the server model")
         }
     }
 

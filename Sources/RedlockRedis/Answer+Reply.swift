@@ -29,19 +29,19 @@ extension Answer {
         func text(_ index: Int) -> String? {
             if index < parts.count, case .text(let value) = parts[index] { value } else { nil }
         }
-        let obstacle: Obstacle
+        let blocker: Blocker
         switch text(0) {
         case "low": return integer(1).map { .tooLow($0) }
-        case "held": obstacle = .holder
-        case "waiter": obstacle = .waiter
-        case "name": obstacle = .name(UInt8(clamping: integer(4) ?? 0))
-        case "permit": obstacle = .permitTaken(free: (text(4) ?? "").utf8.map { $0 == UInt8(ascii: "1") })
+        case "held": blocker = .holder
+        case "waiter": blocker = .waiter
+        case "name": blocker = .name(UInt8(clamping: integer(4) ?? 0))
+        case "permit": blocker = .permitTaken(free: (text(4) ?? "").utf8.map { $0 == UInt8(ascii: "1") })
         default: return nil
         }
         guard let time = integer(1), let owner = text(2), let ahead = integer(3) else { return nil }
-        let isOurFormat = obstacle == .waiter || owner.hasPrefix("redlock:")
+        let isOurFormat = blocker == .waiter || owner.hasPrefix("redlock:")
         return .refused(
-            obstacle, remaining: time == -1 ? .forever : Nanoseconds(clampingMilliseconds: time),
+            blocker, remaining: time == -1 ? .forever : Nanoseconds(clampingMilliseconds: time),
             owner: OwnerID(owner.utf8) ?? (isOurFormat ? .anonymous : .foreign),
             ahead: min(Int(UInt16(clamping: ahead)), Limits.waiters))
     }
@@ -53,7 +53,7 @@ extension Answer {
         case .key: self = Self.key(of: replies)
         case .value: self = Self.key(of: replies + [.null, .null, .null])
         case .identity:
-            do { self = .identity(try NodeFactsReader.handshake(replies)) } catch {
+            do { self = .identity(try ServerInfoReader.handshake(replies)) } catch {
                 self = .failed(.other, error.reason)
             }
         }
@@ -117,7 +117,7 @@ extension Question {
     package var replies: Int {
         switch self {
         case .clock: 1
-        case .identity: NodeFactsReader.probeReplies
+        case .identity: ServerInfoReader.probeReplies
         case .key: 4
         case .value: 2
         }

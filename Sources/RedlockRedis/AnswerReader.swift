@@ -4,7 +4,7 @@ internal import RedlockCore
 struct AnswerReader {
     /// What one reply answers.
     struct Expectation {
-        /// Nil for the read of the ``RecordCheck``.
+        /// Nil for the read of the ``MarkerCheck``.
         let operation: Command.Operation?
         /// More than one for a ``BatchScript``.
         let count: Int32
@@ -26,10 +26,10 @@ struct AnswerReader {
     private var answersBeforeSkip = -1
     /// Whether no ``BatchScript`` has failed. A proxy may refuse a script whose keys are on several of its servers.
     private(set) var takesBatches = true
-    var recordCheck: RecordCheck?
+    var markerCheck: MarkerCheck?
 
     /// Expects a read of the record, if a command for a lock has none behind it yet. Returns whether to send it.
-    mutating func expectRecordIfNeeded() -> Bool {
+    mutating func expectMarkerIfNeeded() -> Bool {
         guard expected.last(where: { $0.isVerb || $0.operation == nil })?.isVerb == true else { return false }
         expected.append(Expectation(nil))
         return true
@@ -37,8 +37,8 @@ struct AnswerReader {
 
     /// Adds an answer to the oldest command.
     private mutating func add(_ answer: Answer, to answers: inout [Answer]) {
-        guard recordCheck != nil else { return answers.append(answer) }
-        recordCheck?.add(answer, needsCheck: expected[oldest].isVerb, to: &answers)
+        guard markerCheck != nil else { return answers.append(answer) }
+        markerCheck?.add(answer, needsCheck: expected[oldest].isVerb, to: &answers)
     }
 
     /// Drops the reply that follows those of all expected commands. False if an earlier one is still to be dropped.
@@ -76,9 +76,9 @@ struct AnswerReader {
             readBatch(reply, of: verb, count: Int(expected[oldest].count), into: &answers)
         case .verb(let verb):
             add(Answer(reply, to: verb), to: &answers)
-        case nil: try recordCheck?.compare(reply, passingTo: &answers)
+        case nil: try markerCheck?.compare(reply, passingTo: &answers)
         case .write: add(reply == .ok ? .granted : .failed(NodeError(reply)), to: &answers)
-        case .replaceRecord:
+        case .replaceMarker:
             switch reply {
             case .integer(1): add(.granted, to: &answers)
             case .integer(0): add(.refused(), to: &answers)
@@ -90,7 +90,7 @@ struct AnswerReader {
             let answer = Answer(gathered, to: question)
             // The engine itself notices a change that a probe shows, before it counts the answers that follow.
             if case .identity = answer {
-                try recordCheck?.compare(gathered[NodeFactsReader.recordReply], passingTo: &answers)
+                try markerCheck?.compare(gathered[ServerInfoReader.markerReply], passingTo: &answers)
             }
             add(answer, to: &answers)
             gathered = []

@@ -31,9 +31,9 @@ package struct CommandFormatter {
             if command.mode.hasSharedHolders { addShared(verb, of: command) } else { addExclusive(verb, of: command) }
             return end()
         case .ask: return parts(of: command).flatMap(\.self)
-        case .replaceRecord(let text, let old):
+        case .replaceMarker(let text, let old):
             return format(
-                ["EVAL", Script.replaceRecord.source, "1"].words + [keys.record] + [text, old].compactMap { $0 }.words)
+                ["EVAL", Script.replaceMarker.source, "1"].words + [keys.marker] + [text, old].compactMap { $0 }.words)
         case .write(let value, let milliseconds):
             let arguments = [String(value.version), value.stored, milliseconds.map(String.init)].compactMap { $0 }
             return format(["EVAL", Script.write.source, "1"].words + [command.key] + arguments.words)
@@ -158,7 +158,7 @@ package struct CommandFormatter {
         let commands =
             switch question {
             case .clock: [["TIME"].words]
-            case .identity: NodeFactsReader.probe(recordKey: keys.record)
+            case .identity: ServerInfoReader.probe(markerKey: keys.marker)
             case .key: Self.questions(about: command.key)
             case .value: [["GET"].words + [command.key], ["PTTL"].words + [command.key]]
             }

@@ -38,7 +38,7 @@ extension Reply {
     package var showsCluster: Bool {
         switch self {
         case .text(let text): text.hasPrefix("# Server") && InfoText(text).mode == "cluster"
-        case .list(let words): NodeFactsReader.setting("mode", words: words) == "cluster"
+        case .list(let words): ServerInfoReader.setting("mode", words: words) == "cluster"
         case .error(let text): ["MOVED ", "ASK ", "CLUSTERDOWN "].contains { text.hasPrefix($0) }
         default: false
         }

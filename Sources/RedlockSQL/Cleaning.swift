@@ -11,13 +11,13 @@ struct Cleaning {
     /// server keeps the rows that were deleted, and a page may lie behind millions of them.
     static let longestMilliseconds = 100
     /// The time after a clean-up that failed, in nanoseconds.
-    static let pause: Int64 = 5_000_000_000
+    static let retryDelay: Int64 = 5_000_000_000
 
     /// The key after which the next page begins, as hexadecimal digits; nil before the first write.
     private var cursor: String?
     private var writes = 0
     private var due = Int64.min
-    private var pauseEnd = Int64.min
+    private var retryAt = Int64.min
 
     /// Counts a command that may add a row.
     mutating func recordWrite(_ key: [UInt8]) {
@@ -33,7 +33,7 @@ struct Cleaning {
     mutating func begin(isIdle: Bool, at now: Int64) -> String? {
         let isBehind = writes >= Self.pageRows / 2
         let isDueWhileIdle = writes > 0 && isIdle && now >= due
-        guard now >= pauseEnd, isBehind || isDueWhileIdle else { return nil }
+        guard now >= retryAt, isBehind || isDueWhileIdle else { return nil }
         writes = max(writes - Self.pageRows / 2, 0)
         due = now + Self.interval
         return cursor
@@ -42,5 +42,5 @@ struct Cleaning {
     /// - Parameter last: The last key of the page; nil if the page was empty.
     mutating func end(at last: String?) { cursor = last ?? "" }
 
-    mutating func fail(at now: Int64) { pauseEnd = now + Self.pause }
+    mutating func fail(at now: Int64) { retryAt = now + Self.retryDelay }
 }

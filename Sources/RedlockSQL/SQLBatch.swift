@@ -8,7 +8,7 @@ struct SQLBatch {
     /// command is repeated that met a concurrently modified key, before the key counts as held, and how often releases wait for a row again.
     static let repetitions = 3
 
-    private var scripts: [SQLScript]
+    private var plans: [SQLCommandPlan]
     private var answers: [Answer?]
     /// Commands without an answer, sorted by key. Commands with the same key keep their order: a release follows its acquire.
     private var open: [Int]
@@ -18,12 +18,12 @@ struct SQLBatch {
     /// False after a failure, because a statement for several commands does not say which of them failed.
     private var mayJoinStatements = true
 
-    init(_ scripts: [SQLScript]) {
-        self.scripts = scripts
-        answers = Array(repeating: nil, count: scripts.count)
-        open = scripts.indices.sorted { one, other in
-            let first = scripts[one].key
-            let second = scripts[other].key
+    init(_ plans: [SQLCommandPlan]) {
+        self.plans = plans
+        answers = Array(repeating: nil, count: plans.count)
+        open = plans.indices.sorted { one, other in
+            let first = plans[one].key
+            let second = plans[other].key
             return first == second ? one < other : first.lexicographicallyPrecedes(second)
         }
         plan()
@@ -33,7 +33,7 @@ struct SQLBatch {
     private(set) var statements: [SQLStatement] = []
 
     private mutating func plan() {
-        statements = open.flatMap { scripts[$0].statements }
+        statements = open.flatMap { plans[$0].statements }
         if mayJoinStatements { statements = statements.joined }
     }
 
@@ -48,16 +48,16 @@ struct SQLBatch {
         var rest = zip(statements, results).flatMap { $0.split($1) }[...]
         var undecided: [Int] = []
         for (position, index) in open.enumerated() {
-            let script = scripts[index]
-            let own = Array(rest.prefix(script.statements.count))
+            let plan = plans[index]
+            let own = Array(rest.prefix(plan.statements.count))
             rest = rest.dropFirst(own.count)
             // If the release of the same key has been carried out already, nobody would release the key again.
-            let isLast = position + 1 == open.count || scripts[open[position + 1]].key != script.key
-            if followUpsLeft > 0, isLast, let followUp = script.followUp(own) {
-                scripts[index] = followUp
+            let isLast = position + 1 == open.count || plans[open[position + 1]].key != plan.key
+            if followUpsLeft > 0, isLast, let followUp = plan.followUp(own) {
+                plans[index] = followUp
                 undecided.append(index)
             } else {
-                answers[index] = script.answer(own)
+                answers[index] = plan.answer(own)
             }
         }
         open = undecided
@@ -79,7 +79,7 @@ struct SQLBatch {
             return
         }
         // The client repeats other commands itself, but the key of a release that fails would stay until it expires.
-        if failure.scope == .briefWait, scripts[open[position]].isRelease, waitsLeft > 0 {
+        if failure.scope == .briefWait, plans[open[position]].isRelease, waitsLeft > 0 {
             waitsLeft -= 1
             return
         }
@@ -91,7 +91,7 @@ struct SQLBatch {
     private func position(of statement: Int) -> Int? {
         var end = 0
         return open.firstIndex { index in
-            end += scripts[index].statements.count
+            end += plans[index].statements.count
             return statement < end
         }
     }

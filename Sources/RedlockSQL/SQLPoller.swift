@@ -17,7 +17,7 @@ final class SQLPoller {
         var isWanted = true
     }
 
-    private let handler: (LinkEvent) -> Void
+    private let handler: (ConnectionEvent) -> Void
     /// In the order of the subscriptions, because they are answered in this order.
     private var keys: [Key] = []
     /// The indices of the keys that are being read.
@@ -25,7 +25,7 @@ final class SQLPoller {
     private var nextRead: Int64 = 0
 
     /// - Parameter handler: Gets the events of the link, with pushes instead of the answers.
-    init(handler: @escaping (LinkEvent) -> Void) {
+    init(handler: @escaping (ConnectionEvent) -> Void) {
         self.handler = handler
     }
 
@@ -49,7 +49,7 @@ final class SQLPoller {
     }
 
     /// The questions that are due. Their answers come in order, in one or more events of the link.
-    func questions(at now: Int64) -> [SQLScript] {
+    func questions(at now: Int64) -> [SQLCommandPlan] {
         guard let deadline, deadline <= now else { return [] }
         keys.removeAll { !$0.isWanted && $0.isHeld != nil }
         unanswered = keys.indices
@@ -57,7 +57,7 @@ final class SQLPoller {
         return keys.map { .holder(of: $0.name) }
     }
 
-    func handle(_ event: LinkEvent) {
+    func handle(_ event: ConnectionEvent) {
         guard case .answers(let answers) = event else { return handler(event) }
         let pushes = zip(unanswered, answers).flatMap { record($1, forKeyAt: $0) }
         unanswered = unanswered.dropFirst(answers.count)

@@ -4,7 +4,7 @@ internal import RedlockIO
 /// A SQL server that is a node, and what differs between stores.
 struct SQLServer {
     /// The `token` of the table's version row, whose key is empty and so is no resource. That row's `number` is the low-water mark of
-    /// the fencing counters, and its `holder` is the ``NodeRecord``.
+    /// the fencing counters, and its `holder` is the ``DataLossMarker``.
     static let tableVersion = "redlock table version 2"
     /// Without the key, two clients could each insert a row for one lock.
     static let keyMissing = "the table redlock has no primary key; run ALTER TABLE redlock ADD PRIMARY KEY (resource)"
@@ -34,13 +34,13 @@ struct SQLServer {
 
     var store: Store { address.store }
 
-    func connection(_ loop: EventLoop, isForConfirmation: Bool, _ handler: @escaping (SQLEvent) -> Void)
+    func connection(_ loop: EventLoop, isForPrimaryCheck: Bool, _ handler: @escaping (SQLEvent) -> Void)
         -> any SQLConnection
     {
         #if PostgreSQL
         if store == .postgreSQL {
             return PostgreSQLConnection(
-                to: address, by: postgreSQL, loop: loop, isForConfirmation: isForConfirmation, handler: handler)
+                to: address, by: postgreSQL, loop: loop, isForPrimaryCheck: isForPrimaryCheck, handler: handler)
         }
         #endif
         #if MySQL

@@ -32,9 +32,9 @@ enum SQLStatement: Hashable, Sendable {
     /// Reads the server's clock, in microseconds since 1970.
     case clock
     /// Reads the columns of a ``Handshake``.
-    case facts
+    case serverInfo
     /// Replaces the holder of the table's version row, if that is still the earlier one.
-    case replaceRecord(String, insteadOf: String)
+    case replaceMarker(String, insteadOf: String)
     /// Deletes the keys of one page that were released, or expired some time ago. Returns where to go on; null after the last key. Both cursors are
     /// keys, as hexadecimal digits.
     case clean(after: String)

@@ -44,15 +44,15 @@ package enum SQLTable {
 
     /// Throws if the server would give a client no locks.
     static func checkPrimary(at address: NodeAddress) throws(Failure) {
-        let link: BlockingLink
+        let transport: BlockingTransport
         do throws(EventLoop.SystemError) {
-            link = try BlockingLink { SQLLinks(to: [address], loop: $0) }
+            transport = try BlockingTransport { SQLTransport(to: [address], loop: $0) }
         } catch {
             throw Failure(error.description)
         }
-        defer { link.end() }
-        switch link.next(until: BootClock.nanoseconds + Int64(timeoutSeconds) * 1_000_000_000) {
-        case .connected(.server(let facts)) where facts.isReplica:
+        defer { transport.end() }
+        switch transport.next(until: BootClock.nanoseconds + Int64(timeoutSeconds) * 1_000_000_000) {
+        case .connected(.server(let serverInfo)) where serverInfo.isReplica:
             throw Failure("the server is a replica; connect to the primary")
         case .connected: return
         case .closed(let reason, _): throw Failure(reason)

@@ -33,12 +33,12 @@ public final class InMemoryNodes: Sendable {
         var clockLead: Int64 = 0
         /// Counts the starts of the server.
         var run = 1
-        var subscribers: [[UInt8]: [WeakLinks]] = [:]
+        var subscribers: [[UInt8]: [WeakTransport]] = [:]
     }
 
     struct State: Sendable {
         var nodes: [Node]
-        var links: [WeakLinks] = []
+        var transports: [WeakTransport] = []
         /// The key prefix of the first client; nil before there is one.
         var keyPrefix: [UInt8]?
         /// The labels of all clients so far, by the number that a key has as its connection. The first is nobody's.
@@ -50,8 +50,8 @@ public final class InMemoryNodes: Sendable {
     }
 
     /// Links that may be gone: their Redlock was shut down.
-    struct WeakLinks: Sendable {
-        weak var links: InMemoryLinks?
+    struct WeakTransport: Sendable {
+        weak var transport: InMemoryTransport?
     }
 
     /// What a node stores under a key.
@@ -80,7 +80,7 @@ public final class InMemoryNodes: Sendable {
         self.keepsKeys = keepsKeys
         var node = Node()
         // As after `redlock init`, so that a test need not wait for new nodes.
-        node.stored.record = NodeRecord(incarnation: "\(node.run)", id: 1, cause: .declaredEmpty).description
+        node.stored.marker = DataLossMarker(incarnation: "\(node.run)", id: 1, cause: .declaredEmpty).description
         state = Locked(State(nodes: Array(repeating: node, count: count)))
     }
 }
@@ -145,7 +145,7 @@ extension InMemoryNodes {
         return state.withLock { state in
             Set(
                 state.nodes.flatMap {
-                    ($0.subscribers[channel] ?? []).compactMap { $0.links.map(ObjectIdentifier.init) }
+                    ($0.subscribers[channel] ?? []).compactMap { $0.transport.map(ObjectIdentifier.init) }
                 }
             ).count
         }
@@ -280,7 +280,7 @@ extension InMemoryNode {
     /// The number of links that are subscribed to the channel of a key.
     package func subscribers(to key: Resource) -> Int {
         let channel = Channel.name(of: nodes.key(of: key))
-        return read { $0.subscribers[channel]?.count { $0.links != nil } ?? 0 }
+        return read { $0.subscribers[channel]?.count { $0.transport != nil } ?? 0 }
     }
 
     /// The number of requests in the wait queue of a key. Entries that have ended do not count, although the node may still store them.
@@ -302,7 +302,7 @@ extension InMemoryNode {
         }
     }
 
-    package func setFencingNumber(of key: Resource, to number: Int64) {
+    package func setFencingCounter(of key: Resource, to number: Int64) {
         let key = nodes.key(of: key)
         nodes.change(index) { node, _ in node.setCounter(of: key, to: number) }
     }
@@ -401,13 +401,13 @@ extension InMemoryNodes {
 
     /// Changes the nodes, and notifies all links.
     private func change(_ body: (inout State, Moment) -> Void) {
-        let links = state.withLock { state in
+        let transports = state.withLock { state in
             body(&state, now)
             state.changes += 1
             for node in state.nodes.indices { state.nodes[node].stored.forgetChanges() }
-            return state.links.compactMap(\.links)
+            return state.transports.compactMap(\.transport)
         }
-        for links in links { links.nodesChanged() }
+        for transport in transports { transport.nodesChanged() }
         checkWaiters()
     }
 }
@@ -438,7 +438,7 @@ extension InMemoryNodes.Node {
         let name = "memory-\(index + 1)"
         let clock = Nanoseconds(now.wall + clockLead)
         return .server(
-            NodeFacts(name: name, incarnation: "\(keepsKeys ? 1 : run)", clock: clock, record: stored.record))
+            ServerInfo(name: name, incarnation: "\(keepsKeys ? 1 : run)", clock: clock, marker: stored.marker))
     }
 
     /// Executes a command, and returns its answer.

@@ -5,17 +5,17 @@ import Testing
 
 @Suite("Retry, skip or give up", .throttled(.computation))
 struct RunDecisionTests {
-    private static let pause = Duration.seconds(10)
+    private static let delay = Duration.seconds(10)
     private static let hour = Duration.seconds(3_600)
 
     @Test(
         "A failed attempt is retried unless there is a reason against it",
         arguments: [
-            (FailedAttempt(pause: pause, waitLeft: hour), nil),
-            (FailedAttempt(pause: nil, waitLeft: hour), "no attempts left"),
-            (FailedAttempt(pause: pause, waitLeft: pause), "--wait would expire"),
-            (FailedAttempt(pause: pause, waitLeft: hour, obstacle: "input"), "input"),
-            (FailedAttempt(pause: pause, waitLeft: hour, hasSurvivors: true), "processes of the failed attempt"),
+            (FailedAttempt(delay: delay, waitLeft: hour), nil),
+            (FailedAttempt(delay: nil, waitLeft: hour), "no attempts left"),
+            (FailedAttempt(delay: delay, waitLeft: delay), "--wait would expire"),
+            (FailedAttempt(delay: delay, waitLeft: hour, obstacle: "input"), "input"),
+            (FailedAttempt(delay: delay, waitLeft: hour, hasSurvivors: true), "processes of the failed attempt"),
         ] as [(FailedAttempt, String?)])
     func failed(attempt: FailedAttempt, reason: String?) {
         #expect(attempt.reasonToGiveUp.map { String($0.prefix(reason?.count ?? 0)) } == reason)

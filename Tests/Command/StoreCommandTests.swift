@@ -127,8 +127,8 @@ struct StoreNumberTests {
     func forget(on store: OtherStore) async throws {
         let server = try await store.start()
         let (old, new): (Int64, Int64) = (1_000_000, 4_000_000_000_000_000)
-        for name in ["lock:a", "lock:b", "other"] { server.setFencingNumber(of: name, to: old) }
-        server.setFencingNumber(of: "lock:new", to: new)
+        for name in ["lock:a", "lock:b", "other"] { server.setFencingCounter(of: name, to: old) }
+        server.setFencingCounter(of: "lock:new", to: new)
         func run(_ words: String...) async throws -> String {
             let command = [Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--key-prefix", "lock:"]
             let outcome = try await Programs.run(command + words + ["--node", server.url])
@@ -167,7 +167,7 @@ struct StoreNumberTests {
     @Test("forget-counters leaves etcd unchanged if the low-water mark is not a 19-digit number")
     func malformedLowWaterMark() async throws {
         let server = try await EtcdServer.start()
-        server.setFencingNumber(of: "r", to: 1_000_000)
+        server.setFencingCounter(of: "r", to: 1_000_000)
         for text in ["1700000000000000", "", "#bad"] {
             server.setLowWaterMark(text: text)
             let outcome = try await CLI.run([

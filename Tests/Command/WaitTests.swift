@@ -95,7 +95,7 @@ struct WaitTests {
         try await cluster.expect("$R run --quarantine maybe r -- true", exits: 64, saying: "off, or a time")
     }
 
-    @Test("redlock run reports NOPERM if the user may not read the node record")
+    @Test("redlock run reports NOPERM if the user may not read the data-loss marker")
     func recordDenied() async throws {
         let cluster = try await startCluster(
             nodes: 1, options: ["--user", "bob", "on", ">secret1", "~r", "~r{r}*", "+@all"])

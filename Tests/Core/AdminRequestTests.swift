@@ -49,7 +49,7 @@ struct AdminRequestTests {
     }
 
     @Test(
-        "a hung or unreachable node delays an admin request by the patience at most"
+        "a hung or unreachable node delays an admin request by the late-reply timeout at most"
     )
     func silence() throws {
         try play { script in
@@ -76,7 +76,7 @@ struct AdminRequestTests {
     @Test("a quarantined node still answers admin reads")
     func inQuarantine() throws {
         try play(nodes: 1, connected: false) { script in
-            script.connected(0, .server(NodeFacts(name: "a", incarnation: "a")))
+            script.connected(0, .server(ServerInfo(name: "a", incarnation: "a")))
             #expect(script.inQuarantine == [0])
             let adminRequest = script.adminRequest(.read([key]))
             script.serve(0)

@@ -59,10 +59,10 @@ struct DirectiveTests {
     @Test("The engine counts commands, leases and resources")
     func counts() {
         play { script in
-            #expect(!script.engine.requests.isHolding)
+            #expect(!script.engine.sessions.isHolding)
             _ = script.hold()
             #expect(script.engine.health(at: script.now).commands == 3)
-            #expect(script.engine.requests.isHolding && script.engine.requests.waiting.counts.all == 1)
+            #expect(script.engine.sessions.isHolding && script.engine.sessions.localQueues.counts.all == 1)
         }
     }
 
@@ -125,7 +125,7 @@ struct DirectiveTests {
             let lock = script.acquire(wallClock: 1)
             script.reply(0, .tooLow(5))
             let wanted = [(1, 1), (1, 0), (0, 1)].map {
-                script.engine.requests.locks.wants(.raise(lock, attempt: $0, round: $1))
+                script.engine.sessions.table.wants(.raise(lock, attempt: $0, round: $1))
             }
             #expect(wanted == [true, false, false])
         }

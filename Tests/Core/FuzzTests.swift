@@ -80,11 +80,11 @@ private struct Fuzzer {
     /// Percentage of a dishonest node's answers that are arbitrary.
     private let garbage: Int
     private var random: SplitMix64
-    private var key: [LockID: String] = [:]
-    private var waiting: [LockID] = []
-    private var held: [LockID] = []
-    private var ended: [LockID] = []
-    private var validUntil: [LockID: Instant] = [:]
+    private var key: [SessionID: String] = [:]
+    private var waiting: [SessionID] = []
+    private var held: [SessionID] = []
+    private var ended: [SessionID] = []
+    private var validUntil: [SessionID: Instant] = [:]
     /// The last fencing token of each key.
     private var ownerIDs: [String: Int64] = [:]
     /// An earlier connection of each node, for late events.
@@ -142,7 +142,7 @@ private struct Fuzzer {
         case 36..<37: adminRequest()
         case 37..<42:
             guard script.isConfirming(node) else { break }
-            if chance(80) { script.answerConfirmation(node) } else { script.refuseConfirmation(node) }
+            if chance(80) { script.answerPrimaryCheck(node) } else { script.refusePrimaryCheck(node) }
         case 42..<80:
             for _ in 0..<Int.random(in: 1...10, using: &random) where !script.unanswered(node).isEmpty {
                 answer(node)
@@ -177,7 +177,7 @@ private struct Fuzzer {
         waiting.append(lock)
     }
 
-    private mutating func release(_ lock: LockID) {
+    private mutating func release(_ lock: SessionID) {
         held.removeAll { $0 == lock }
         validUntil[lock] = nil
         ended.append(lock)
@@ -185,7 +185,7 @@ private struct Fuzzer {
     }
 
     /// Calls that a caller may still make for a lease that it has released.
-    private mutating func sayAgain(_ lock: LockID) {
+    private mutating func sayAgain(_ lock: SessionID) {
         if chance(50) { script.release(lock) } else { script.extend(lock, ttl: ttl()) }
     }
 
@@ -211,7 +211,7 @@ private struct Fuzzer {
         guard let stale = stale[node] else { return }
         guard script.connection(node) != stale else { return }
         switch Int.random(in: 0..<3, using: &random) {
-        case 0: script.handle(.connected(node: node, stale, .server(NodeFacts())))
+        case 0: script.handle(.connected(node: node, stale, .server(ServerInfo())))
         case 1: script.handle(.disconnected(node: node, stale, reason: "stale"))
         default: script.handle(.answers(node: node, stale, [.granted]))
         }
@@ -281,12 +281,12 @@ private struct Fuzzer {
         }
     }
 
-    private mutating func checkRising(_ ownerID: Int64, _ lock: LockID) {
+    private mutating func checkRising(_ ownerID: Int64, _ lock: SessionID) {
         if let last = ownerIDs[key[lock]!], ownerID <= last { script.complain("the token \(ownerID) after \(last)") }
         ownerIDs[key[lock]!] = ownerID
     }
 
-    private func checkAlone(_ lock: LockID) {
+    private func checkAlone(_ lock: SessionID) {
         for other in held where other != lock && key[other] == key[lock] {
             guard let end = validUntil[other], script.now < end else { continue }
             script.complain("\(lock) was granted what \(other) holds until \(end)")

@@ -12,7 +12,7 @@ final class JobMachineTests {
 
     private func holder(of run: String) -> JobMachine {
         JobMachine(
-            RunRequest(Run(name: run), attempts: 9, retryDelay: 0, memory: 1_000), lock: [1],
+            RunRequest(Run(name: run), attempts: 9, retryDelay: 0, retention: 1_000), lock: [1],
             holder: .init(name: "", lease: ""), quorum: Quorum(nodes: 3), at: 0)
     }
 

@@ -39,7 +39,7 @@ struct PreconditionTests {
             $0.batch.post(.listening, of: 0)
             $0.nodes.update(0, isWanted: { _ in true }, in: &$0.batch) { _, _ in }
         }
-        all["duplicate contention entry for a resource"] = { _ = $0.contentions.add(Contention(key: $0.key)) }
+        all["duplicate local queue for a resource"] = { _ = $0.queues.add(LocalQueue(key: $0.key)) }
         all["the request is not in the queue"] = { _ in
             var queue = WaiterQueue()
             for index in 0...1 { queue.append(index) }
@@ -48,7 +48,7 @@ struct PreconditionTests {
         all["the request has already joined"] = {
             for _ in 1...2 { _ = $0.waiting.join(0, key: $0.key, wanting: .whole, at: $0.batch.now) }
         }
-        all["cannot remove a contention entry that is in use"] = { $0.contentions.remove(0) }
+        all["cannot remove a local queue that is in use"] = { $0.queues.remove(0) }
         all["the placeholder generator must not be used"] = { _ = $0.batch.context.random() }
         all["the queue is empty"] = { _ = $0.deque.removeFirst() }
         all["has no element 0"] = { _ = $0.deque[0] }
@@ -57,14 +57,14 @@ struct PreconditionTests {
         all["a node set holds at most"] = { _ in _ = NodeSet(first: 16) }
         all["the fencing token exceeds the limit"] = { $0.counters.remember(.max, of: [1]) }
         all["two node lists"] = { _ in _ = Quorum(nodes: 1, lists: [NodeSet(0), NodeSet(0), NodeSet(0)]) }
-        all["cannot become"] = { $0.lock.machine.lose(.expired) }
-        all["no owner ID before its first attempt"] = { _ = $0.lock.command(.release()) }
+        all["cannot become"] = { $0.session.machine.lose(.expired) }
+        all["no owner ID before its first attempt"] = { _ = $0.session.command(.release()) }
         all["cannot release a lock that is still being acquired"] = {
             var effects = Effects(nodes: $0.nodes, batch: Batch(context: Context(now: $0.batch.now, policy: $0.policy)))
-            $0.lock.release(effects: &effects)
+            $0.session.release(effects: &effects)
         }
         all["cannot extend a lock that is not held"] = {
-            $0.lock.machine.renew(ttl: .seconds(1), for: [], at: $0.batch.context)
+            $0.session.machine.renew(ttl: .seconds(1), for: [], at: $0.batch.context)
         }
         return all
     }
@@ -76,22 +76,23 @@ private final class Parts {
     let key = ResourceKey(bytes: [1])
     var tally = Tally(nodes: 1)
     var counters = FencingCounters()
-    var lock = LockSession(
-        LockID(generation: 0, index: 0), request: AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture),
+    var session = LockSession(
+        SessionID(generation: 0, index: 0),
+        request: AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture),
         at: Instant(nanoseconds: 0))
     var nodes = Nodes([Node(0, policy: Policy(nodes: 1))])
-    var waiting = Waiting()
+    var waiting = LocalQueues()
     var node = Node(0, policy: Policy(nodes: 1))
     var inFlight = CommandsInFlight()
     var listener = Listener(node: 0)
     var deque = Deque<Int>()
     /// Has one contention, with a head.
-    var contentions = ContentionTable()
+    var queues = LocalQueueTable()
     var batch: Batch
 
     init() {
         batch = Batch(context: Context(now: Instant(nanoseconds: 0), policy: policy))
-        _ = contentions.add(Contention(key: key, head: 0))
+        _ = queues.add(LocalQueue(key: key, head: 0))
     }
 }
 #endif

@@ -58,7 +58,7 @@ struct ProgressTests {
     func dueAtDeadline() {
         play { script in
             _ = script.hold()
-            script.advance(to: script.engine.requests.deadline - Nanoseconds(1))
+            script.advance(to: script.engine.sessions.deadline - Nanoseconds(1))
             #expect(script.engineDueParts == [])
             script.pause(for: Nanoseconds(1))
             #expect(script.engineDueParts == ["a lock"])

@@ -95,7 +95,7 @@ struct ShutdownTests {
         }
     }
 
-    @Test("Silent nodes delay the shutdown by at most the patience")
+    @Test("Silent nodes delay the shutdown by at most the late-reply timeout")
     func silentNodes() {
         play(nodes: 3) { script in
             let lock = script.hold()
@@ -103,7 +103,7 @@ struct ShutdownTests {
             script.release(lock)
             _ = script.takeAnswers()
             script.reply(0, .granted)
-            script.advance(by: script.policy.patience - Nanoseconds(1))
+            script.advance(by: script.policy.lateReplyTimeout - Nanoseconds(1))
             #expect(script.takeAnswers() == [])
             script.advance(by: Nanoseconds(1))
             #expect(script.takeAnswers() == [.released(lock), .closed])
@@ -188,7 +188,7 @@ struct ShutdownTests {
             script.shutdown()
             let locks = (1...10).map { _ in script.acquire() }
             #expect(Set(locks).count == 10 && Set(locks.map(\.index)).count == 1)
-            #expect(script.engine.requests.locks.count == 0)
+            #expect(script.engine.sessions.table.count == 0)
         }
     }
 
@@ -232,7 +232,7 @@ struct ShutdownTests {
             script.release(lock)
             script.serve(0)
             _ = script.takeAnswers()
-            script.handle(.connected(node: 0, connection, .server(NodeFacts())))
+            script.handle(.connected(node: 0, connection, .server(ServerInfo())))
             script.handle(.answers(node: 0, connection, [.granted]))
             script.handle(.disconnected(node: 0, connection, reason: "late"))
             script.start()
@@ -267,7 +267,7 @@ struct ShutdownTests {
     }
 
     @Test(
-        "A shutdown waits for a late release only on an unpipelined link, and for one dial and the patience at most",
+        "A shutdown waits for a late release only on an unpipelined connection, and for one dial and the late-reply timeout at most",
         arguments: [false, true], [false, true])
     func lateRelease(isPipelined: Bool, answers: Bool) {
         play(nodes: 1, stores: [isPipelined ? .redis : .mariaDB]) { script in
@@ -281,7 +281,7 @@ struct ShutdownTests {
             let first = script.connection(0)
             while script.connection(0) == first {
                 if script.isConfirming(0) {
-                    script.answerConfirmation(0)
+                    script.answerPrimaryCheck(0)
                 } else {
                     script.advance(to: script.nextDeadline)
                 }

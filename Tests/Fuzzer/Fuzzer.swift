@@ -63,7 +63,7 @@ private func readKeys(_ replies: [Reply]) {
 
 private func examine(_ replies: [Reply]) {
     let answers = NodeAnswers(
-        answeredAt: Instant(nanoseconds: 2), facts: Array(replies[..<7]),
+        answeredAt: Instant(nanoseconds: 2), infoReplies: Array(replies[..<7]),
         info: Array(replies[15..<18]), permissions: Permission.all.map { _ in replies[7] },
         clock: [
             .init(sentAt: 1_796_094_000_000_000, roundTrip: .milliseconds(1), answer: Answer([replies[8]], to: .clock))

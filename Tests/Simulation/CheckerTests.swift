@@ -374,10 +374,10 @@ struct CheckerTests {
         var story = HistoryStory()
         for node in 0..<3 {
             story.restart(node, at: 50)
-            story.meet(0, node, run: "old", record: "old 1 empty 0", at: 60)
-            let facts = NodeFacts(name: "new", incarnation: "new", clock: .zero, record: nil)
-            story.add(.identified(node: node, to: 0, facts, isDial: true), at: 70)
-            if hasArrived { story.add(.met(client: 0, node: node, .server(facts), connection: 9), at: 80) }
+            story.meet(0, node, run: "old", marker: "old 1 empty 0", at: 60)
+            let serverInfo = ServerInfo(name: "new", incarnation: "new", clock: .zero, marker: nil)
+            story.add(.identified(node: node, to: 0, serverInfo, isDial: true), at: 70)
+            if hasArrived { story.add(.met(client: 0, node: node, .server(serverInfo), connection: 9), at: 80) }
         }
         story.hold(0, at: 100, until: 200)
         #expect(story.findings().violations.contains { $0.oracle == .quarantine } == hasArrived)

@@ -34,11 +34,13 @@ struct HistoryStory {
     private func connection(_ client: Int, _ node: Int) -> UInt32 { UInt32(client * 3 + node + 1) }
 
     mutating func meet(
-        _ client: Int, _ node: Int, run: String, record: String? = nil, at milliseconds: Int64
+        _ client: Int, _ node: Int, run: String, marker: String? = nil, at milliseconds: Int64
     ) {
-        let facts = NodeFacts(name: run, incarnation: run, clock: .zero, record: record)
-        add(.identified(node: node, to: client, facts), at: milliseconds)
-        add(.met(client: client, node: node, .server(facts), connection: connection(client, node)), at: milliseconds)
+        let serverInfo = ServerInfo(name: run, incarnation: run, clock: .zero, marker: marker)
+        add(.identified(node: node, to: client, serverInfo), at: milliseconds)
+        add(
+            .met(client: client, node: node, .server(serverInfo), connection: connection(client, node)),
+            at: milliseconds)
     }
 
     // MARK: Callers

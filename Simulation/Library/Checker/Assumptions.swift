@@ -13,7 +13,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case clockRates = "bounded-drift"
     case clockSteps = "no-clock-jump"
     case memory = "keys-kept"
-    case record = "data-loss-visible"
+    case visibleDataLoss = "data-loss-visible"
     case onePrimary = "one-primary"
     case listedReplica = "replica-listed"
     case oneNodeList = "same-nodes"
@@ -35,7 +35,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
             "A node's clock jumped forward, so keys expired early. Only a fencing token makes this harmless."
         case .memory:
             "A node lost a key before it expired, in a restart or a failover without the quarantine, or by an eviction."
-        case .record:
+        case .visibleDataLoss:
             "A node lost its data, and clients could not tell when: its clock jumped, or it hides its identity."
         case .onePrimary: "An old primary kept granting locks after a failover."
         case .listedReplica:
@@ -149,7 +149,7 @@ extension RunState {
             return (.clockSteps, key.node, "expired \(subject) after a clock step of \(Format.measured(gain))")
         }
         if cause == .unseen || cause == .restart && !options.toleratesAmnesia { return (.memory, key.node, loss) }
-        if cause == .restart, isConcealed(key) { return (.record, key.node, loss) }
+        if cause == .restart, isConcealed(key) { return (.visibleDataLoss, key.node, loss) }
         if key.hasExpired, clients[key.holder].stoppedUntil >= since {
             return (.bootClocks, key.node, "lacked \(subject) after the holder's machine was stopped")
         }
@@ -166,7 +166,7 @@ extension RunState {
         else { return false }
         let reconnectedAt = self[client: key.holder, node: key.node].readyAt
         return !watchesReplica(key.holder, at: deposal.at)
-            && reconnectedAt > deposal.at + SimulationOptions.confirmationLifetime
+            && reconnectedAt > deposal.at + SimulationOptions.primaryCheckLifetime
     }
 
     /// Whether the node hid its loss of data from the competitor, or a step of its clock has ended the quarantine early.

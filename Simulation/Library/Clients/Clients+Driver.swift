@@ -177,10 +177,10 @@ extension Clients {
     /// Records the events that oracles check: durations, and suspicions against nodes.
     private func record(_ report: Report, client: Int, timeline: inout Timeline) {
         switch report {
-        case .granted(let lock, _, _, let waited), .refused(let lock, _, _, let waited):
-            if let worker = worker(of: lock, client: client) { timeline.record(.toldOfWait(caller: worker, waited)) }
-        case .lost(let lock, _, let held), .released(let lock, let held), .releaseFailed(let lock, let held):
-            if let worker = worker(of: lock, client: client) { timeline.record(.toldOfHold(caller: worker, held)) }
+        case .granted(let session, _, _, let waited), .refused(let session, _, _, let waited):
+            if let worker = worker(of: session, client: client) { timeline.record(.toldOfWait(caller: worker, waited)) }
+        case .lost(let session, _, let held), .released(let session, let held), .releaseFailed(let session, let held):
+            if let worker = worker(of: session, client: client) { timeline.record(.toldOfHold(caller: worker, held)) }
         case .clockGained(let index, _), .keyVanished(let index, _):
             timeline.record(.suspected(client: client, node: processes[client].view[index]))
         default: break
@@ -191,7 +191,8 @@ extension Clients {
     private func trace(_ report: Report, client: Int, timeline: inout Timeline) {
         guard case .quarantined(let index, var quarantine) = report else { return }
         if options.runsJobs(client) {
-            let cause: NodeRecord.Cause = if case .dataLoss(let cause) = quarantine.reason { cause } else { .lostData }
+            let cause: DataLossMarker.Cause =
+                if case .dataLoss(let cause) = quarantine.reason { cause } else { .lostData }
             let times = options.quarantineTimes(of: client, ttl: options.ttl(of: client))
             quarantine.until = quarantine.since + times.length(after: cause, for: .job)
         }

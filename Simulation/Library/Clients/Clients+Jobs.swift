@@ -20,13 +20,13 @@ extension Clients {
     /// Begins the work under a lease, unless it has begun. False if it never begins: the lease is lost, or it is one of every
     /// seven that are stopped together with their grant.
     mutating func beginWork(_ worker: Int, network: inout Network, timeline: inout Timeline) -> Bool {
-        guard !workers[worker].hasWorked, let lock = workers[worker].lock else { return true }
+        guard !workers[worker].hasWorked, let session = workers[worker].session else { return true }
         guard options.scripted || !workers[worker].isLost && !workers[worker].requests.isMultiple(of: 7) else {
             return false
         }
         workers[worker].hasWorked = true
         timeline.record(.work(caller: worker, .began))
-        feed(.beginWork(lock), to: workers[worker].client, network: &network, timeline: &timeline)
+        feed(.beginWork(session), to: workers[worker].client, network: &network, timeline: &timeline)
         return true
     }
 
@@ -37,7 +37,7 @@ extension Clients {
         let period = 4 * options.memory / 1_000_000
         let run = Run(name: String(now / period), times: DueTimes(every: period, offset: 0, at: now))
         let machine = JobMachine(
-            RunRequest(run, attempts: SimulationOptions.jobAttempts, retryDelay: 10, memory: 366 * 86_400_000),
+            RunRequest(run, attempts: SimulationOptions.jobAttempts, retryDelay: 10, retention: 366 * 86_400_000),
             lock: SimulatedNode.key(of: workers[worker].resource),
             holder: RunAttempt.Holder(name: "client \(client)", lease: ""), quorum: processes[client].engine.quorum,
             at: now)

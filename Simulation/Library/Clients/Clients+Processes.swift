@@ -143,7 +143,7 @@ extension Clients {
         guard let (resource, ownerID) = processes[client].inspected.take(), processes[client].isRunning else { return }
         // The operator of the holder itself would stop the holder.
         let isOurs = workers.contains { worker in
-            worker.client == client && worker.lock.flatMap { processes[client].engine.ownerID(of: $0) } == ownerID
+            worker.client == client && worker.session.flatMap { processes[client].engine.ownerID(of: $0) } == ownerID
         }
         guard !isOurs else { return }
         let adminRequest = AdminRequest.release(key: SimulatedNode.key(of: resource), ownerID: ownerID)
@@ -165,7 +165,7 @@ extension Clients {
         for worker in workers.indices where workers[worker].client == client {
             workers[worker].phase = .gone
             workers[worker].writesPending = []
-            workers[worker].lock = nil
+            workers[worker].session = nil
             workers[worker].step &+= 1
             workers[worker].requests &+= 1
         }

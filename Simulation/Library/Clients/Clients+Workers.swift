@@ -81,7 +81,7 @@ extension Clients {
         limits: RequestLimits = RequestLimits(), network: inout Network, timeline: inout Timeline
     ) {
         let client = workers[worker].client
-        guard let lock = processes[client].newLock() else { return }
+        guard let session = processes[client].newSession() else { return }
         let time = clientTime(client, at: timeline.now)
         let use = options.use(of: resource)
         let terms = workers[worker].random.terms(on: use, options: options)
@@ -99,7 +99,7 @@ extension Clients {
                 ? WallClockReading(microseconds: wallClock(of: client, at: timeline.now), at: time) : nil)
         request.isScoped = workers[worker].hasBody
         workers[worker].resource = resource
-        workers[worker].lock = lock
+        workers[worker].session = session
         workers[worker].request = request
         workers[worker].phase = .acquiring
         workers[worker].requests &+= 1
@@ -116,7 +116,7 @@ extension Clients {
                     maximumAttempts: request.maximumAttempts, minimumHold: request.minimumHold, mode: request.mode,
                     names: names.reduce(0) { $0 | 1 << UInt32($1) }, wall: request.wallClock,
                     renews: request.autoRenew, delay: workers[worker].arrivedAt.map { timeline.now - $0 } ?? 0)))
-        feed(.acquire(lock, asPassedOn(request)), to: client, network: &network, timeline: &timeline)
+        feed(.acquire(session, asPassedOn(request)), to: client, network: &network, timeline: &timeline)
     }
 
     /// The names that a worker wants of those that are locked together. In a script they are two neighbours, so that the wishes
@@ -128,10 +128,11 @@ extension Clients {
     }
 
     mutating func cancel(_ worker: Int, number: UInt32, network: inout Network, timeline: inout Timeline) {
-        guard workers[worker].requests == number, workers[worker].phase == .acquiring, let lock = workers[worker].lock
+        guard workers[worker].requests == number, workers[worker].phase == .acquiring,
+            let session = workers[worker].session
         else { return }
         timeline.mark(.cancelled)
-        feed(.cancel(lock), to: workers[worker].client, network: &network, timeline: &timeline)
+        feed(.cancel(session), to: workers[worker].client, network: &network, timeline: &timeline)
     }
 
     // MARK: Working
@@ -192,28 +193,28 @@ extension Clients {
     }
 
     mutating func extend(_ worker: Int, ttl: Int64, network: inout Network, timeline: inout Timeline) {
-        guard let lock = workers[worker].lock, workers[worker].phase == .held else { return }
+        guard let session = workers[worker].session, workers[worker].phase == .held else { return }
         timeline.record(.extensionAsked(caller: worker))
         extensionCount += 1
         feed(
-            .extend(lock, ExtensionID(number: extensionCount << 8 | UInt64(worker)), ttl: Nanoseconds(ttl)),
+            .extend(session, ExtensionID(number: extensionCount << 8 | UInt64(worker)), ttl: Nanoseconds(ttl)),
             to: workers[worker].client, network: &network, timeline: &timeline)
     }
 
     mutating func release(_ worker: Int, network: inout Network, timeline: inout Timeline) {
-        guard let lock = workers[worker].lock, workers[worker].phase == .held else { return }
+        guard let session = workers[worker].session, workers[worker].phase == .held else { return }
         if options.scripted, options.use(of: workers[worker].resource) == .kept {
             _ = beginWork(worker, network: &network, timeline: &timeline)
         }
         timeline.record(.releasing(caller: worker))
         workers[worker].phase = .releasing
         workers[worker].releaseAsked = timeline.now
-        feed(.release(lock), to: workers[worker].client, network: &network, timeline: &timeline)
+        feed(.release(session), to: workers[worker].client, network: &network, timeline: &timeline)
     }
 
     mutating func think(_ worker: Int, beyond least: Int64 = 0, timeline: inout Timeline) {
         workers[worker].phase = .thinking
-        workers[worker].lock = nil
+        workers[worker].session = nil
         guard !options.scripted else { return }
         guard options.load == nil else { return awaitArrival(worker, timeline: &timeline) }
         plan(worker, in: least + 1 + workers[worker].random.below(max(options.think, 1)), timeline: &timeline)
@@ -226,21 +227,23 @@ extension Clients {
     /// Delivers an answer to a caller, as `Driver.answer` does.
     mutating func answer(_ answer: CallerAnswer, client: Int, timeline: inout Timeline) {
         switch answer {
-        case .granted(let lock, let grant, _): handleGrant(lock, grant: grant, client: client, timeline: &timeline)
-        case .refused(let lock, let refusal): handleRefusal(lock, refusal: refusal, client: client, timeline: &timeline)
-        case .extended(let lock, let validUntil, let callers):
+        case .granted(let session, let grant, _):
+            handleGrant(session, grant: grant, client: client, timeline: &timeline)
+        case .refused(let session, let refusal):
+            handleRefusal(session, refusal: refusal, client: client, timeline: &timeline)
+        case .extended(let session, let validUntil, let callers):
             timeline.outcome.extensions += 1
             timeline.mark(.extended)
             recordExtensionAnswers(callers, timeline: &timeline)
-            guard let worker = worker(of: lock, client: client), workers[worker].phase == .held else { return }
+            guard let worker = worker(of: session, client: client), workers[worker].phase == .held else { return }
             workers[worker].validUntil = max(workers[worker].validUntil, validUntil)
             workers[worker].isUnconfirmed = false
             timeline.record(.extended(caller: worker, validUntil: validUntil))
             traceAnswer(worker, "renewed", timeline: &timeline)
-        case .notExtended(let lock, let refusal, let callers):
+        case .notExtended(let session, let refusal, let callers):
             timeline.mark(.extensionFailed)
             recordExtensionAnswers(callers, timeline: &timeline)
-            guard let worker = worker(of: lock, client: client) else { return }
+            guard let worker = worker(of: session, client: client) else { return }
             if refusal.reason == .lost, workers[worker].phase == .held, !workers[worker].isLost {
                 timeline.record(
                     .failure(
@@ -251,14 +254,14 @@ extension Clients {
             recordPause(refusal.pause, client: client, timeline: &timeline)
             traceAnswer(
                 worker, "not renewed: \(refusal.reason.words)" + Format.pause(refusal.pause), timeline: &timeline)
-        case .validityReduced(let lock, let validUntil):
-            guard let worker = worker(of: lock, client: client) else { return }
+        case .validityReduced(let session, let validUntil):
+            guard let worker = worker(of: session, client: client) else { return }
             reduceValidity(of: worker, to: validUntil, timeline: &timeline)
             let end = Format.seconds(time(of: validUntil, client: client))
             traceAnswer(worker, "validity shortened to \(end)", timeline: &timeline)
-        case .lost(let lock, let loss): handleLoss(lock, loss: loss, client: client, timeline: &timeline)
-        case .released(let lock):
-            guard let worker = worker(of: lock, client: client),
+        case .lost(let session, let loss): handleLoss(session, loss: loss, client: client, timeline: &timeline)
+        case .released(let session):
+            guard let worker = worker(of: session, client: client),
                 workers[worker].phase == .releasing || isOverAtShutdown(worker, at: timeline.now)
             else {
                 return timeline.record(
@@ -283,8 +286,8 @@ extension Clients {
         }
     }
 
-    private mutating func handleGrant(_ lock: LockID, grant: Grant, client: Int, timeline: inout Timeline) {
-        guard let worker = worker(of: lock, client: client), workers[worker].phase == .acquiring else {
+    private mutating func handleGrant(_ session: SessionID, grant: Grant, client: Int, timeline: inout Timeline) {
+        guard let worker = worker(of: session, client: client), workers[worker].phase == .acquiring else {
             return timeline.record(
                 .failure(.answers, "\(client: client) was granted a lock that it was not waiting for"))
         }
@@ -328,8 +331,8 @@ extension Clients {
 
     private static var enoughGrants: Int { 3 }
 
-    private mutating func handleRefusal(_ lock: LockID, refusal: Refusal, client: Int, timeline: inout Timeline) {
-        guard let worker = worker(of: lock, client: client), workers[worker].phase == .acquiring else {
+    private mutating func handleRefusal(_ session: SessionID, refusal: Refusal, client: Int, timeline: inout Timeline) {
+        guard let worker = worker(of: session, client: client), workers[worker].phase == .acquiring else {
             return timeline.record(
                 .failure(.answers, "\(client: client) was refused a lock that it was not waiting for"))
         }
@@ -359,14 +362,14 @@ extension Clients {
         think(worker, beyond: options.retryDelay + options.retryJitter, timeline: &timeline)
     }
 
-    private mutating func handleLoss(_ lock: LockID, loss: Loss, client: Int, timeline: inout Timeline) {
-        if let worker = worker(of: lock, client: client), workers[worker].phase == .releasing,
+    private mutating func handleLoss(_ session: SessionID, loss: Loss, client: Int, timeline: inout Timeline) {
+        if let worker = worker(of: session, client: client), workers[worker].phase == .releasing,
             workers[worker].releaseAsked == timeline.now, loss.clockGain != nil
         {
             // The wall clock is read with the release, and may show that the lease was over before.
             return
         }
-        guard let worker = worker(of: lock, client: client), workers[worker].phase == .held, !workers[worker].isLost
+        guard let worker = worker(of: session, client: client), workers[worker].phase == .held, !workers[worker].isLost
         else {
             return timeline.record(
                 .failure(.answers, "\(client: client) was told of the loss of a lock that it does not hold"))
@@ -407,8 +410,8 @@ extension Clients {
         let client = workers[worker].client
         let resource = workers[worker].resource
         // Where several can hold, the process may have tried for another worker since.
-        if options.use(of: resource) != .plain, let lock = workers[worker].lock,
-            let ownerID = processes[client].engine.ownerID(of: lock), let number = attempts.number(of: ownerID)
+        if options.use(of: resource) != .plain, let session = workers[worker].session,
+            let ownerID = processes[client].engine.ownerID(of: session), let number = attempts.number(of: ownerID)
         {
             return number
         }
@@ -439,9 +442,11 @@ extension Clients {
         for caller in callers { timeline.record(.extensionAnswered(caller: Int(caller.number & 0xff))) }
     }
 
-    func worker(of lock: LockID, client: Int) -> Int? {
+    func worker(of session: SessionID, client: Int) -> Int? {
         let first = client * options.workersPerClient
-        for worker in first..<(first + options.workersPerClient) where workers[worker].lock == lock { return worker }
+        for worker in first..<(first + options.workersPerClient) where workers[worker].session == session {
+            return worker
+        }
         return nil
     }
 

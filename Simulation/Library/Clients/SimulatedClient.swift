@@ -49,7 +49,7 @@ struct SimulatedClient {
         mutating get { textbook?.nextDeadline ?? engine.nextDeadline }
     }
 
-    mutating func newLock() -> LockID? { textbook?.newLock() ?? engine.newLock() }
+    mutating func newSession() -> SessionID? { textbook?.newSession() ?? engine.newSession() }
 
     /// Calls the engine. `wall` is the wall clock in microseconds; nil if the engine does not get it.
     mutating func handle(_ event: Input, at time: Instant, wall: Int64?, into directives: inout [Directive]) {

@@ -20,7 +20,7 @@ struct Worker: Sendable {
     var arrivedAt: Int64?
     var phase = Phase.thinking
     var resource = 0
-    var lock: LockID?
+    var session: SessionID?
     /// The number of its current step. A step that was planned for an earlier state is void.
     var step: UInt32 = 0
     var request: AcquireRequest?

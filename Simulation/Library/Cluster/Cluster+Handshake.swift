@@ -15,21 +15,23 @@ extension Cluster {
     }
 
     mutating func handshake(of node: Int, at time: Int64) -> Handshake {
-        var facts = nodes[node].facts(as: node, at: time)
-        if nodes[node].silences > 0 { return .server(NodeFacts(clock: facts.clock, record: facts.record)) }
-        facts.replicas = options.replicas.facts
-        guard let defect = nodes[node].handshakeDefects.last else { return .server(facts) }
+        var serverInfo = nodes[node].serverInfo(as: node, at: time)
+        if nodes[node].silences > 0 { return .server(ServerInfo(clock: serverInfo.clock, marker: serverInfo.marker)) }
+        serverInfo.replicas = options.replicas.serverInfo
+        guard let defect = nodes[node].handshakeDefects.last else { return .server(serverInfo) }
         nodes[node].wrongHandshakes += 1
         // What the library's reader makes of such answers.
         switch defect {
-        case .noRunID: facts = NodeFacts(isReplica: facts.isReplica, clock: facts.clock, record: facts.record)
-        case .unknownRole: facts = NodeFacts(name: facts.name, clock: facts.clock, record: facts.record)
+        case .noRunID:
+            serverInfo = ServerInfo(isReplica: serverInfo.isReplica, clock: serverInfo.clock, marker: serverInfo.marker)
+        case .unknownRole:
+            serverInfo = ServerInfo(name: serverInfo.name, clock: serverInfo.clock, marker: serverInfo.marker)
         case .changingRunID:
-            facts.name? += "~\(nodes[node].wrongHandshakes)"
-            facts.incarnation? += "~\(nodes[node].wrongHandshakes)"
-        case .changingRole: facts.isReplica = facts.isReplica || nodes[node].wrongHandshakes % 2 == 1
+            serverInfo.name? += "~\(nodes[node].wrongHandshakes)"
+            serverInfo.incarnation? += "~\(nodes[node].wrongHandshakes)"
+        case .changingRole: serverInfo.isReplica = serverInfo.isReplica || nodes[node].wrongHandshakes % 2 == 1
         }
-        return .server(facts)
+        return .server(serverInfo)
     }
 }
 
@@ -37,16 +39,16 @@ extension SimulatedNode {
     /// The server's name changes with each restart. etcd reports the name of its cluster, which stays the same.
     func name(as node: Int) -> String { "\(node).\(store == .etcd ? 0 : incarnation)" }
 
-    func facts(as node: Int, at time: Int64) -> NodeFacts {
+    func serverInfo(as node: Int, at time: Int64) -> ServerInfo {
         let name = name(as: node)
         let clock = Nanoseconds(clock.reading(at: time))
-        var facts =
+        var serverInfo =
             store == .redis
-            ? NodeFacts(
+            ? ServerInfo(
                 name: name, incarnation: wasPromoted ? name + "/promoted" : name,
-                clock: clock, record: stored.record)
-            : NodeFacts(name: name, incarnation: "\(node)/\(failovers)", clock: clock, record: stored.record)
-        facts.isReplica = stored.isReplica
-        return facts
+                clock: clock, marker: stored.marker)
+            : ServerInfo(name: name, incarnation: "\(node)/\(failovers)", clock: clock, marker: stored.marker)
+        serverInfo.isReplica = stored.isReplica
+        return serverInfo
     }
 }

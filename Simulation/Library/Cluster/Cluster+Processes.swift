@@ -97,7 +97,7 @@ extension Cluster {
 
     /// Deletes all keys. Clients of Redis see that by its record, before they count another vote.
     mutating func flush(_ node: Int, timeline: inout Timeline) {
-        let isSeen = nodes[node].store == .redis && nodes[node].facts(as: node, at: timeline.now).ownRecord != nil
+        let isSeen = nodes[node].store == .redis && nodes[node].serverInfo(as: node, at: timeline.now).ownMarker != nil
         if isSeen { timeline.record(.dataLost(node: node, .restart)) }
         loseKeys(node, isSeen: isSeen, timeline: &timeline) { node, time in node.change(at: time) { $0.forgetAll() } }
     }
@@ -130,7 +130,7 @@ extension Cluster {
         stop(node, power: .down, network: &network, timeline: &timeline)
         timeline.record(.dataLost(node: node, .restart))
         loseKeys(node, isSeen: true, timeline: &timeline) { $0.restore(asOf: $1 - age) }
-        nodes[node].change(at: timeline.now) { $0.record = "restored" }
+        nodes[node].change(at: timeline.now) { $0.marker = "restored" }
         restart(node, after: .killNode, network: &network, timeline: &timeline)
     }
 

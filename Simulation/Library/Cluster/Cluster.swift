@@ -47,8 +47,8 @@ struct Cluster: Sendable {
             node.syncPhase = schedule.syncPhase(ofNode: index)
             node.memoryRandom = Randomness(seed: schedule.seed, purpose: .node, index: index)
             // As after `redlock init`, so that a run does not begin with a quarantine.
-            let incarnation = node.facts(as: index, at: 0).incarnation
-            node.stored.record = NodeRecord(incarnation: incarnation, id: 1, cause: .declaredEmpty).description
+            let incarnation = node.serverInfo(as: index, at: 0).incarnation
+            node.stored.marker = DataLossMarker(incarnation: incarnation, id: 1, cause: .declaredEmpty).description
             nodes.append(node)
         }
     }
@@ -131,7 +131,7 @@ extension Cluster {
             // An abandoned dial costs the same, because the node reads the client's close only after the handshake.
             nodes[node].busyUntil = timeline.now + nodes[node].acceptTime
             network.connections[index].incarnation = nodes[node].incarnation
-            network.connections[index].record = nodes[node].stored.record
+            network.connections[index].marker = nodes[node].stored.marker
             // One more round trip, because the library's handshake follows that of TCP.
             let roundTrip = 2 * network.links[network.link(of: index)].delay
             let handshake = handshake(of: node, at: timeline.now)
@@ -146,12 +146,12 @@ extension Cluster {
                 ? probe(node, at: timeline.now)
                 : execute(command, attempt: attempt, over: index, network: &network, timeline: &timeline)
             if case .identity(let handshake) = reply {
-                network.connections[index].record = nodes[node].stored.record
+                network.connections[index].marker = nodes[node].stored.marker
                 record(handshake, over: network.connections[index], isDial: false, timeline: &timeline)
             }
             // The library's link to Redis reads the record behind such a command, and ends the connection if it has changed.
-            let checksRecord = options.toleratesAmnesia && nodes[node].store == .redis && command.verb != nil
-            if checksRecord, network.connections[index].record != nodes[node].stored.record {
+            let checksMarker = options.toleratesAmnesia && nodes[node].store == .redis && command.verb != nil
+            if checksMarker, network.connections[index].marker != nodes[node].stored.marker {
                 return network.closeByNode(index, reason: Connection.reset, timeline: &timeline)
             }
             if !network.connections[index].isClosedByClient {
@@ -170,9 +170,9 @@ extension Cluster {
     /// A client takes note of a loss of data only on a connection for commands.
     private func record(_ handshake: Handshake, over connection: Connection, isDial: Bool, timeline: inout Timeline) {
         guard connection.id.role == .commands, !connection.isClosedByClient,
-            case .success(let facts) = handshake.primary
+            case .success(let serverInfo) = handshake.primary
         else { return }
-        timeline.record(.identified(node: connection.node, to: connection.client, facts, isDial: isDial))
+        timeline.record(.identified(node: connection.node, to: connection.client, serverInfo, isDial: isDial))
     }
 
     /// Lets a deposed primary answer. Its keys are not in the history, because they keep no new connection out.
@@ -185,7 +185,7 @@ extension Cluster {
         let node = network.connections[index].node
         let answer =
             command.operation == .ask(.identity)
-            ? Answer.identity(.server(deposed[node]!.facts(as: node, at: timeline.now)))
+            ? Answer.identity(.server(deposed[node]!.serverInfo(as: node, at: timeline.now)))
             : deposed[node]!.execute(command, attempt: attempt, connection: 0, at: timeline.now).answer
         deposed[node]!.stored.forgetMessages()
         let execution = HistoryRecord.Execution(

@@ -60,7 +60,7 @@ package struct SimulatedNode: Sendable {
     /// The changes of its keys, oldest first. Kept only if the past may be needed.
     private var journal: [(time: Int64, change: StoredKeys.Change)] = []
     /// The same for its record, with the text before each change.
-    private var records: [(time: Int64, before: String?)] = []
+    private var markers: [(time: Int64, before: String?)] = []
     private var values: [(time: Int64, before: StoredValues)] = []
     private let keepsJournal: Bool
 
@@ -126,11 +126,11 @@ extension SimulatedNode {
 
     /// Changes what is stored, and keeps what disks and replicas need of the past.
     mutating func change<Result>(at time: Int64, _ body: (inout StoredKeys) -> Result) -> Result {
-        let record = stored.record
+        let marker = stored.marker
         let earlierValues = stored.values
         let result = body(&stored)
         if keepsJournal, stored.values != earlierValues { values.append((time, earlierValues)) }
-        if keepsJournal, stored.record != record { records.append((time, record)) }
+        if keepsJournal, stored.marker != marker { markers.append((time, marker)) }
         guard !stored.changes.isEmpty else { return result }
         if keepsJournal {
             for change in stored.changes { journal.append((time, change)) }
@@ -145,7 +145,7 @@ extension SimulatedNode {
 extension SimulatedNode {
     /// Restores the keys of an earlier time. Later deletions are undone too.
     mutating func restore(asOf moment: Int64) {
-        while let last = records.last, last.time > moment { stored.record = records.removeLast().before }
+        while let last = markers.last, last.time > moment { stored.marker = markers.removeLast().before }
         while let last = values.last, last.time > moment { stored.values = values.removeLast().before }
         while let last = journal.last, last.time > moment {
             stored.undo(last.change)

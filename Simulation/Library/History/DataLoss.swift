@@ -13,7 +13,7 @@ struct DataLoss: Sendable {
     private var refusedClients: Set<Int> = []
     private var readings: [Int64: Int64] = [:]
     /// The node records that were stored after the loss.
-    private var newRecords: [String?] = []
+    private var newMarkers: [String?] = []
 
     /// - Parameters:
     ///   - earlier: The node's previous loss. A node that conceals that one conceals this one too, until it answers again.
@@ -28,37 +28,37 @@ struct DataLoss: Sendable {
     var noticedAt: Int64 { shownAt.reduce(Clock.never, min) }
 
     /// A server that hides its incarnation, or a restored snapshot of its memory, makes an old record look valid.
-    private func isConcealed(by facts: NodeFacts) -> Bool {
-        let record = facts.record.flatMap(NodeRecord.init)
-        let isValid = ![nil, .deposed].contains(record) && [nil, record?.incarnation].contains(facts.incarnation)
-        return isValid && !newRecords.contains(facts.record)
+    private func isConcealed(by serverInfo: ServerInfo) -> Bool {
+        let record = serverInfo.marker.flatMap(DataLossMarker.init)
+        let isValid = ![nil, .deposed].contains(record) && [nil, record?.incarnation].contains(serverInfo.incarnation)
+        return isValid && !newMarkers.contains(serverInfo.marker)
     }
 
     /// From now on, the client gets every vote of this node after these facts.
-    mutating func deliver(_ facts: NodeFacts, to client: Int) {
-        if !isConcealed(by: facts) { isHidden[client] = false }
+    mutating func deliver(_ serverInfo: ServerInfo, to client: Int) {
+        if !isConcealed(by: serverInfo) { isHidden[client] = false }
     }
 
-    mutating func show(_ facts: NodeFacts, to client: Int, at now: Int64) {
-        let passesOldRecord = isConcealed(by: facts)
-        if passesOldRecord { isHidden[client] = true }
-        if newRecords.isEmpty, let reading = facts.clock?.millisecondsRoundedUp {
+    mutating func show(_ serverInfo: ServerInfo, to client: Int, at now: Int64) {
+        let passesOldMarker = isConcealed(by: serverInfo)
+        if passesOldMarker { isHidden[client] = true }
+        if newMarkers.isEmpty, let reading = serverInfo.clock?.millisecondsRoundedUp {
             readings[reading] = readings[reading] ?? now
         }
-        if !passesOldRecord, !refusedClients.contains(client) { shownAt[client] = min(shownAt[client], now) }
+        if !passesOldMarker, !refusedClients.contains(client) { shownAt[client] = min(shownAt[client], now) }
     }
 
     /// The quarantine does not begin while the node refuses writes, because holders could not reclaim.
     mutating func observe(_ command: HistoryRecord.Execution) {
-        guard case .replaceRecord(let text, _) = command.operation else { return }
+        guard case .replaceMarker(let text, _) = command.operation else { return }
         if command.isGranted {
-            let readAt = NodeRecord(text).flatMap { readings[$0.noticedAt.millisecondsRoundedUp] } ?? Clock.never
+            let readAt = DataLossMarker(text).flatMap { readings[$0.noticedAt.millisecondsRoundedUp] } ?? Clock.never
             // A write that was delayed from before this loss brings an old record, as a restored snapshot does.
-            guard readAt < Clock.never || !newRecords.isEmpty else { return }
-            newRecords.append(text)
+            guard readAt < Clock.never || !newMarkers.isEmpty else { return }
+            newMarkers.append(text)
             shownAt[command.client] = min(shownAt[command.client], readAt)
             refusedClients = []
-        } else if command.effect == .errorReply, newRecords.isEmpty {
+        } else if command.effect == .errorReply, newMarkers.isEmpty {
             refusedClients.insert(command.client)
             shownAt[command.client] = Clock.never
         }

@@ -67,7 +67,7 @@ package struct HistoryRecord: Sendable {
         /// A former primary executed a command, which the node's present primary knows nothing of.
         case executedByDeposed(Execution)
         /// A node answered a client's handshake or probe.
-        indirect case identified(node: Int, to: Int, NodeFacts, isDial: Bool = false)
+        indirect case identified(node: Int, to: Int, ServerInfo, isDial: Bool = false)
         /// Replies reached the client.
         case replied(client: Int, node: Int, count: Int)
         /// A node's handshake reached the client. `connection` is zero for a probe on the existing connection.

@@ -138,7 +138,7 @@ extension RunState {
     /// A deposed primary may answer forever, but its votes count only until the client's last confirmation runs out.
     private func lastConfirmedTime(of client: Int, onDeposed node: Int) -> Instant {
         guard let deposedAt = visibleDeposal(of: node, for: client) else { return time(of: client) }
-        return min(time(of: client), deposedAt + Nanoseconds(SimulationOptions.confirmationLifetime))
+        return min(time(of: client), deposedAt + Nanoseconds(SimulationOptions.primaryCheckLifetime))
     }
 
     /// From when the client can see that the node's primary was deposed, on the client's clock. Nil if it cannot, because the protection is

@@ -19,7 +19,7 @@ struct RunState: Sendable {
     private(set) var anyFault = ObservedFaults()
     /// The last time at which the clock rates differed by more than a client allows; ``Clock/never`` while they do.
     private(set) var ratesDifferedAt = -Clock.never
-    private var links: [ObservedLink]
+    private var links: [ObservedConnection]
 
     init(_ schedule: FaultSchedule, evidence: Checker.Evidence) {
         let options = schedule.options
@@ -29,11 +29,11 @@ struct RunState: Sendable {
         nodes = Array(repeating: ObservedNode(resources: options.resources), count: options.nodes)
         clients = (0..<options.clients).map { ObservedClient($0, options: options) }
         callers = (0..<options.workers).map { ObservedCaller(client: $0 / options.workersPerClient) }
-        links = Array(repeating: ObservedLink(), count: options.clients * options.nodes)
+        links = Array(repeating: ObservedConnection(), count: options.clients * options.nodes)
         promises = Promises(options)
     }
 
-    private(set) subscript(client client: Int, node node: Int) -> ObservedLink {
+    private(set) subscript(client client: Int, node node: Int) -> ObservedConnection {
         get { links[client * options.nodes + node] }
         set { links[client * options.nodes + node] = newValue }
     }
@@ -143,12 +143,14 @@ extension RunState {
         case .keys(let node, let resource, let keys, let cause):
             nodes[node].setKeys(keys, of: resource, cause: cause, at: now)
         case .executed(let command): nodes[command.node].dataLoss?.observe(command)
-        case .identified(let node, let client, let facts, let isDial):
-            nodes[node].dataLoss?.show(facts, to: client, at: now)
+        case .identified(let node, let client, let serverInfo, let isDial):
+            nodes[node].dataLoss?.show(serverInfo, to: client, at: now)
             // Until the answer to a dial arrives, the client may count the votes of its previous connection.
-            if !isDial { nodes[node].dataLoss?.deliver(facts, to: client) }
+            if !isDial { nodes[node].dataLoss?.deliver(serverInfo, to: client) }
         case .met(let client, let node, let handshake, let connection) where connection != 0:
-            if case .success(let facts) = handshake.primary { nodes[node].dataLoss?.deliver(facts, to: client) }
+            if case .success(let serverInfo) = handshake.primary {
+                nodes[node].dataLoss?.deliver(serverInfo, to: client)
+            }
         case .nodeStopped(let node): nodes[node].isUp = false
         case .nodeServes(let node):
             nodes[node].isUp = true

@@ -76,7 +76,7 @@ struct Connection: Sendable {
     /// The number of restarts of the node when it accepted the connection; nil until then.
     var incarnation: UInt32?
     /// The node's record, as the last handshake or probe on this connection has read it.
-    var record: String?
+    var marker: String?
     /// The answer to the dial, once the client has it.
     var handshake: Handshake?
     /// The resources whose channels it is subscribed to.

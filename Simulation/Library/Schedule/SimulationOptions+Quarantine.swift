@@ -4,7 +4,7 @@ package import RedlockCore
 
 extension SimulationOptions {
     /// For how long votes count after a confirmation, at most.
-    static let confirmationLifetime = milliseconds(2_500)
+    static let primaryCheckLifetime = milliseconds(2_500)
     /// The time between two dials of a client that suspects no failover.
     static let dialInterval = milliseconds(16_000)
     /// For how long a client suspects a failover because of a replica that stays behind.
@@ -15,7 +15,7 @@ extension SimulationOptions {
 
     /// The shortest quarantine that outlasts every lease, also one that a deposed primary has renewed.
     var coveringQuarantine: Int64 {
-        (ttl + Self.confirmationLifetime) / 1_000_000 * (1_000_000 + driftPartsPerMillion) / 1_000 * 1_000
+        (ttl + Self.primaryCheckLifetime) / 1_000_000 * (1_000_000 + driftPartsPerMillion) / 1_000 * 1_000
             + Self.milliseconds(3)
     }
 

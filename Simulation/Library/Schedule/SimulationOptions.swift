@@ -13,7 +13,7 @@ package struct SimulationOptions: Hashable, Sendable {
         case hidden
         case none
 
-        var facts: NodeFacts.Replicas? {
+        var serverInfo: ServerInfo.Replicas? {
             self == .hidden ? nil : .init(following: self == .following ? 1 : 0, lagging: self == .lagging ? 1 : 0)
         }
     }
@@ -194,7 +194,7 @@ package struct SimulationOptions: Hashable, Sendable {
     }
 
     /// For how long a caller waits for late nodes.
-    var patience: Int64 { policy.patience.count }
+    var patience: Int64 { policy.lateReplyTimeout.count }
 
     /// How long a wanted resource may stay free after the end of all faults. A node that came back, or whose clock
     /// jumped, may be quarantined for the recovery time, from the probe that shows it.

@@ -6,19 +6,19 @@ import RedlockCore
 struct TextbookClient {
     private struct Pending {
         let command: Command
-        let lock: LockID
+        let session: SessionID
         let round: Int
         let deadline: Instant
     }
 
-    private struct Link {
+    private struct NodeState {
         var connection: ConnectionID?
         var isReady = false
         var pending: ArraySlice<Pending> = []
     }
 
     private let options: SimulationOptions
-    private var links: [Link]
+    private var nodeStates: [NodeState]
     private var locks: [TextbookLock] = []
     /// Counts the locks and the connections, to name them.
     private var serial: UInt32 = 0
@@ -27,38 +27,41 @@ struct TextbookClient {
 
     init(nodes: Int, options: SimulationOptions) {
         self.options = options
-        links = Array(repeating: Link(), count: nodes)
+        nodeStates = Array(repeating: NodeState(), count: nodes)
     }
 
     var nextDeadline: Instant {
-        (locks.map(\.deadline) + links.compactMap(\.pending.first?.deadline)).reduce(.distantFuture, min)
+        (locks.map(\.deadline) + nodeStates.compactMap(\.pending.first?.deadline)).reduce(.distantFuture, min)
     }
 
-    mutating func newLock() -> LockID {
+    mutating func newSession() -> SessionID {
         serial += 1
-        return LockID(generation: serial, index: 0)
+        return SessionID(generation: serial, index: 0)
     }
 
     mutating func handle(_ input: Input, at now: Instant, using random: inout any RandomNumberGenerator) -> [Directive]
     {
         self.now = now
         switch input {
-        case .start: for node in links.indices { dial(node) }
+        case .start: for node in nodeStates.indices { dial(node) }
         case .acquire(let id, let request):
-            locks.append(TextbookLock(id, request: request, nodes: links.count, options: options, seed: random.next()))
+            locks.append(
+                TextbookLock(id, request: request, nodes: nodeStates.count, options: options, seed: random.next()))
             update(id) { $0.wake(at: now) }
         case .extend(let id, _, _): update(id) { $0.extend(at: now) }
         case .release(let id): update(id) { $0.release() }
         case .cancel(let id): update(id) { $0.giveUp(.cancelled) }
         case .connected(let node, let id, _):
             directives.append(.select(node: node, id))
-            links[node].isReady = true
-            directives += links[node].pending.map { .send($0.command, to: node) }
+            nodeStates[node].isReady = true
+            directives += nodeStates[node].pending.map { .send($0.command, to: node) }
         case .answers(let node, _, let answers):
-            for answer in answers { count(answer.vote, for: links[node].pending.removeFirst()) }
+            for answer in answers { count(answer.vote, for: nodeStates[node].pending.removeFirst()) }
         case .disconnected(let node, _, _, _): close(node)
         case .timer:
-            for node in links.indices where links[node].pending.first?.deadline ?? .distantFuture <= now { close(node) }
+            for node in nodeStates.indices where nodeStates[node].pending.first?.deadline ?? .distantFuture <= now {
+                close(node)
+            }
             for lock in locks where lock.deadline <= now { update(lock.id) { $0.wake(at: now) } }
         case .shutdown: directives.append(.closed)
         default: break
@@ -66,7 +69,7 @@ struct TextbookClient {
         return exchange(&directives, with: [])
     }
 
-    private mutating func update(_ id: LockID, by step: (inout TextbookLock) -> [TextbookLock.Action]) {
+    private mutating func update(_ id: SessionID, by step: (inout TextbookLock) -> [TextbookLock.Action]) {
         guard let index = locks.firstIndex(where: { $0.id == id }) else { return }
         for action in step(&locks[index]) {
             switch action {
@@ -80,31 +83,31 @@ struct TextbookClient {
     private mutating func broadcast(_ verb: Verb, for lock: TextbookLock) {
         var command = Command(.verb(verb), key: lock.request.key, ownerID: lock.value)
         command.scriptMode = .source
-        for node in links.indices {
-            if links[node].connection == nil { dial(node) }
-            if links[node].isReady { directives.append(.send(command, to: node)) }
-            let timeout = Nanoseconds(links[node].isReady ? options.nodeTimeout : options.connectTimeout)
-            links[node].pending.append(
-                Pending(command: command, lock: lock.id, round: lock.round, deadline: now + timeout))
+        for node in nodeStates.indices {
+            if nodeStates[node].connection == nil { dial(node) }
+            if nodeStates[node].isReady { directives.append(.send(command, to: node)) }
+            let timeout = Nanoseconds(nodeStates[node].isReady ? options.nodeTimeout : options.connectTimeout)
+            nodeStates[node].pending.append(
+                Pending(command: command, session: lock.id, round: lock.round, deadline: now + timeout))
         }
     }
 
     private mutating func count(_ vote: Vote, for pending: Pending) {
-        update(pending.lock) { [now] in $0.count(vote, in: pending.round, at: now) }
+        update(pending.session) { [now] in $0.count(vote, in: pending.round, at: now) }
     }
 
     private mutating func dial(_ node: Int) {
         serial += 1
         let connection = ConnectionID(number: UInt64(serial))
-        links[node].connection = connection
+        nodeStates[node].connection = connection
         directives.append(.dial(node: node, connection))
     }
 
     private mutating func close(_ node: Int) {
-        let link = exchange(&links[node], with: Link())
-        if let connection = link.connection {
+        let state = exchange(&nodeStates[node], with: NodeState())
+        if let connection = state.connection {
             directives.append(.disconnect(node: node, connection, discardUnsent: true))
         }
-        for pending in link.pending { count(.failed(.unreachable("")), for: pending) }
+        for pending in state.pending { count(.failed(.unreachable("")), for: pending) }
     }
 }

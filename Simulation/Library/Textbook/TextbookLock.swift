@@ -22,7 +22,7 @@ struct TextbookLock {
         var retryDelay = 0...200 * Format.millisecond
     }
 
-    let id: LockID
+    let id: SessionID
     let request: AcquireRequest
     private let nodes: Int
     private let quorum: Int
@@ -40,7 +40,7 @@ struct TextbookLock {
     /// When ``wake(at:)`` is due.
     private(set) var deadline = Instant.distantPast
 
-    init(_ id: LockID, request: AcquireRequest, nodes: Int, options: SimulationOptions, seed: UInt64) {
+    init(_ id: SessionID, request: AcquireRequest, nodes: Int, options: SimulationOptions, seed: UInt64) {
         self.id = id
         self.request = request
         self.nodes = nodes

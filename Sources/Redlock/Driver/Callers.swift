@@ -32,46 +32,48 @@ struct Callers {
     private var entries: [Entry] = []
     private var count = 0
 
-    subscript(_ lock: LockID) -> Caller? {
-        index(of: lock).flatMap { entries[$0].recipient }
+    subscript(_ session: SessionID) -> Caller? {
+        index(of: session).flatMap { entries[$0].recipient }
     }
 
     /// The lease of a lock, without a copy of its caller.
-    func lease(of lock: LockID) -> LeaseState? {
-        index(of: lock).flatMap { entries[$0].recipient?.lease }
+    func lease(of session: SessionID) -> LeaseState? {
+        index(of: session).flatMap { entries[$0].recipient?.lease }
     }
 
-    mutating func insert(_ request: LockRequest, of resource: Resource, as lock: LockID) {
-        while entries.count <= lock.index { entries.append(Entry()) }
+    mutating func insert(_ request: LockRequest, of resource: Resource, as session: SessionID) {
+        while entries.count <= session.index { entries.append(Entry()) }
         count += 1
         let recipient = Caller(resource: resource, number: count, recipient: .request(request))
-        entries[Int(lock.index)] = Entry(generation: lock.generation, recipient: recipient)
+        entries[Int(session.index)] = Entry(generation: session.generation, recipient: recipient)
     }
 
     /// Returns the request of a lock that is granted now; nil if the lock no longer exists.
-    mutating func replaceRequest(of lock: LockID, by lease: LeaseState) -> LockRequest? {
-        guard let index = index(of: lock) else { return nil }
+    mutating func replaceRequest(of session: SessionID, by lease: LeaseState) -> LockRequest? {
+        guard let index = index(of: session) else { return nil }
         defer { entries[index].recipient?.recipient = .lease(lease) }
         return entries[index].recipient?.request
     }
 
     /// Returns whether any of the reasons is new. Beyond ``reasonsPerRequest``, none is.
-    mutating func addReasons(_ reasons: [String], of lock: LockID) -> Bool {
-        guard let index = index(of: lock), entries[index].reasons.count < Self.reasonsPerRequest else { return false }
+    mutating func addReasons(_ reasons: [String], of session: SessionID) -> Bool {
+        guard let index = index(of: session), entries[index].reasons.count < Self.reasonsPerRequest else {
+            return false
+        }
         defer { entries[index].reasons.formUnion(reasons) }
         return !entries[index].reasons.isSuperset(of: reasons)
     }
 
-    mutating func forgetReasons(of lock: LockID) {
-        if let index = index(of: lock) { entries[index].reasons = [] }
+    mutating func forgetReasons(of session: SessionID) {
+        if let index = index(of: session) { entries[index].reasons = [] }
     }
 
-    mutating func remove(_ lock: LockID) -> Caller? {
-        index(of: lock).flatMap { entries[$0].recipient.take() }
+    mutating func remove(_ session: SessionID) -> Caller? {
+        index(of: session).flatMap { entries[$0].recipient.take() }
     }
 
-    private func index(of lock: LockID) -> Int? {
-        let index = Int(lock.index)
-        return index < entries.count && entries[index].generation == lock.generation ? index : nil
+    private func index(of session: SessionID) -> Int? {
+        let index = Int(session.index)
+        return index < entries.count && entries[index].generation == session.generation ? index : nil
     }
 }

@@ -17,20 +17,20 @@ extension Driver {
 
     /// Starts a timer for a warning, unless the body of the lease has ended by then. Any thread may call it.
     @discardableResult
-    func warnIfBodyRuns(under lock: LockID, after delay: Nanoseconds, reason: String) -> Pause {
-        let timer = Pause(until: clock.now() + delay, isInterruptible: false) { [self] in
-            guard callers.lease(of: lock)?.withLock({ $0.hasBodyEnded }) == false,
-                var event = event(.stillRunning, about: lock)
+    func warnIfBodyRuns(under session: SessionID, after delay: Nanoseconds, reason: String) -> Sleep {
+        let timer = Sleep(until: clock.now() + delay, isInterruptible: false) { [self] in
+            guard callers.lease(of: session)?.withLock({ $0.hasBodyEnded }) == false,
+                var event = event(.stillRunning, about: session)
             else { return }
             event.reason = reason
             observe(event)
         }
-        post(.pause(timer))
+        post(.sleep(timer))
         return timer
     }
 
-    func reportLostMinimumHold(of lock: LockID) {
-        guard var event = event(.minimumHoldLost, about: lock) else { return }
+    func reportLostMinimumHold(of session: SessionID) {
+        guard var event = event(.minimumHoldLost, about: session) else { return }
         event.reason = "too few nodes confirmed the minimum hold, so another client may acquire the lock early"
         observe(event)
     }
@@ -43,22 +43,24 @@ extension Driver {
     }
 
     /// Returns nil unless the refusal has a new reason, other than a holder. Another program's key may be no lock, and stay forever.
-    private func stillWaiting(for lock: LockID, after refusal: Refusal) -> Redlock.Event? {
+    private func stillWaiting(for session: SessionID, after refusal: Refusal) -> Redlock.Event? {
         guard refusal.reason != .heldByAnother || refusal.isForeign else {
-            callers.forgetReasons(of: lock)
+            callers.forgetReasons(of: session)
             return nil
         }
         let votes = votes(of: refusal)
         let reasons = [refusal.reason.code.rawValue] + votes.compactMap(\.detail)
-        guard callers.addReasons(reasons, of: lock), var event = event(.stillWaiting, about: lock) else { return nil }
+        guard callers.addReasons(reasons, of: session), var event = event(.stillWaiting, about: session) else {
+            return nil
+        }
         event.votes = votes
         event.reason = refusal.message
         event.code = refusal.reason.code
         return event
     }
 
-    func event(_ kind: Redlock.Event.Kind, about lock: LockID) -> Redlock.Event? {
-        guard let recipient = callers[lock] else { return nil }
+    func event(_ kind: Redlock.Event.Kind, about session: SessionID) -> Redlock.Event? {
+        guard let recipient = callers[session] else { return nil }
         var event = Redlock.Event(kind: kind)
         event.resource = recipient.resource
         event.request = recipient.number
@@ -68,9 +70,9 @@ extension Driver {
 
     func event(for report: Report) -> Redlock.Event? {
         func about(
-            _ kind: Redlock.Event.Kind, _ lock: LockID, _ votes: [Vote] = [], after pause: Nanoseconds? = nil
+            _ kind: Redlock.Event.Kind, _ session: SessionID, _ votes: [Vote] = [], after pause: Nanoseconds? = nil
         ) -> Redlock.Event? {
-            guard var event = self.event(kind, about: lock) else { return nil }
+            guard var event = self.event(kind, about: session) else { return nil }
             event.votes = self.votes(votes, after: pause)
             event.pause = pause.map { Duration($0) }
             return event
@@ -86,20 +88,20 @@ extension Driver {
 
         var event: Redlock.Event?
         switch report {
-        case .attempt(let lock, let number):
-            event = about(.attempt, lock)
+        case .attempt(let session, let number):
+            event = about(.attempt, session)
             event?.attempt = number
-        case .vote(let lock, let node, let vote):
-            event = about(.vote, lock)
+        case .vote(let session, let node, let vote):
+            event = about(.vote, session)
             event?.votes = [nodeVote(vote, of: node)]
-        case .raised(let lock, let number, _):
-            event = about(.fencingTokenRaised, lock)
+        case .raised(let session, let number, _):
+            event = about(.fencingTokenRaised, session)
             event?.proposedFencingToken = number
-        case .queued(let lock, let position):
-            event = about(.queued, lock)
+        case .queued(let session, let position):
+            event = about(.queued, session)
             event?.position = position
-        case .refused(let lock, let refusal, let retryAt, let waited):
-            event = about(retryAt == nil ? .refused : .retry, lock)
+        case .refused(let session, let refusal, let retryAt, let waited):
+            event = about(retryAt == nil ? .refused : .retry, session)
             event?.votes = votes(of: refusal)
             event?.pause = refusal.pause.map { Duration($0) }
             event?.attempt = refusal.attempts > 0 ? refusal.attempts : nil
@@ -107,37 +109,37 @@ extension Driver {
             event?.waited = Duration(waited)
             event?.reason = refusal.message
             event?.code = refusal.reason.code
-        case .stillWaiting(let lock, let refusal):
-            event = stillWaiting(for: lock, after: refusal)
-        case .granted(let lock, let grant, let ownerID, let waited):
-            event = about(.acquired, lock, grant.tally.votes)
+        case .stillWaiting(let session, let refusal):
+            event = stillWaiting(for: session, after: refusal)
+        case .granted(let session, let grant, let ownerID, let waited):
+            event = about(.acquired, session, grant.tally.votes)
             event?.lease = Lease.id(of: ownerID)
             event?.waited = Duration(waited)
             event?.attempt = grant.attempts
             event?.fencingToken = grant.fencingToken
             event?.expiresIn = until(grant.validUntil)
-        case .extended(let lock, let validUntil, let votes):
-            event = about(.renewed, lock, votes)
+        case .extended(let session, let validUntil, let votes):
+            event = about(.renewed, session, votes)
             event?.expiresIn = until(validUntil)
-        case .notExtended(let lock, let refusal):
-            event = about(.renewalFailed, lock, refusal.votes, after: refusal.pause)
-            event?.expiresIn = callers[lock]?.lease.map { until($0.validUntil) }
+        case .notExtended(let session, let refusal):
+            event = about(.renewalFailed, session, refusal.votes, after: refusal.pause)
+            event?.expiresIn = callers[session]?.lease.map { until($0.validUntil) }
             event?.reason = refusal.message
             event?.code = refusal.reason.code
-        case .repaired(let lock, let node):
-            event = about(.repaired, lock)
+        case .repaired(let session, let node):
+            event = about(.repaired, session)
             event?.node = nodes[node]
-        case .lost(let lock, let loss, let held):
-            event = about(.lost, lock, loss.votes, after: loss.pause)
+        case .lost(let session, let loss, let held):
+            event = about(.lost, session, loss.votes, after: loss.pause)
             event?.held = Duration(held)
             event?.expiresIn = until(loss.validUntil)
             event?.reason = loss.message
             event?.code = .lost
-        case .released(let lock, let held):
-            event = about(.released, lock)
+        case .released(let session, let held):
+            event = about(.released, session)
             event?.held = Duration(held)
-        case .releaseFailed(let lock, let held):
-            event = about(.releaseFailed, lock)
+        case .releaseFailed(let session, let held):
+            event = about(.releaseFailed, session)
             event?.held = Duration(held)
             event?.reason = "too few nodes have confirmed the release"
         case .connected(let node):

@@ -13,18 +13,18 @@ final class Driver: @unchecked Sendable {
         case acquire(LockRequest, Resource, AcquireRequest)
         case cancel(LockRequest)
         indirect case adopt(LockRequest, Resource, AcquireRequest, Adoption)
-        case detach(LockID, Answering<Bool>)
-        case extend(LockID, Resource, Nanoseconds, Answering<Result<Instant, RedlockError>>)
-        case release(LockID)
+        case detach(SessionID, ReplyPromise<Bool>)
+        case extend(SessionID, Resource, Nanoseconds, ReplyPromise<Result<Instant, RedlockError>>)
+        case release(SessionID)
         /// The last reference to a lease is gone.
-        case drop(LockID)
-        case adminRequest(AdminRequest, Answering<[AdminRequest.Answers]>)
-        case health(trial: [AdminRequest.Answers]?, Answering<Health>)
-        case pause(Pause)
-        case cancelPause(Pause)
+        case drop(SessionID)
+        case adminRequest(AdminRequest, ReplyPromise<[AdminRequest.Answers]>)
+        case health(trial: [AdminRequest.Answers]?, ReplyPromise<Health>)
+        case sleep(Sleep)
+        case cancelSleep(Sleep)
         /// The first observer was added, or the last one removed.
         case observersChanged
-        case beginWork(LockID)
+        case beginWork(SessionID)
         /// Resumes the caller after all earlier messages are handled.
         case afterEarlier(Suspension)
         case shutdown(Suspension?)
@@ -35,7 +35,7 @@ final class Driver: @unchecked Sendable {
         /// Whether it is posted by a `deinit`, a cancellation handler or a timer, and means nothing after the shutdown.
         var isNotice: Bool {
             switch self {
-            case .drop, .cancel, .cancelPause, .observersChanged, .shutdown(nil): true
+            case .drop, .cancel, .cancelSleep, .observersChanged, .shutdown(nil): true
             default: false
             }
         }
@@ -59,7 +59,7 @@ final class Driver: @unchecked Sendable {
 
     private struct Extension {
         let resource: Resource
-        let caller: Answering<Result<Instant, RedlockError>>
+        let caller: ReplyPromise<Result<Instant, RedlockError>>
     }
 
     let clock: MonotonicClock
@@ -72,7 +72,7 @@ final class Driver: @unchecked Sendable {
     private let inbox: Locked<Inbox>
     /// The nodes' names in messages.
     let nodes: [String]
-    private let links: any NodeLinks
+    private let transport: any Transport
     private var engine: Engine
     private var wallClock: WallClockBesideBoot
     private let random = BufferedRandom()
@@ -89,9 +89,9 @@ final class Driver: @unchecked Sendable {
     private var answered: [Suspension] = []
     private var extensions: [ExtensionID: Extension] = [:]
     private var extensionCount: UInt64 = 0
-    private var adminRequests: [AdminRequestID: Answering<[AdminRequest.Answers]>] = [:]
+    private var adminRequests: [AdminRequestID: ReplyPromise<[AdminRequest.Answers]>] = [:]
     private var adminRequestCount: UInt64 = 0
-    private var detaching: [LockID: Answering<Bool>] = [:]
+    private var detaching: [SessionID: ReplyPromise<Bool>] = [:]
     /// The votes in flight. A broadcast enters the group once for each node that it asks, and each node leaves it with its answer, its
     /// failure or its time-out. A quorum decides without waiting for the group. The shutdown needs all answers, and waits for it.
     private let votesInFlight = DispatchGroup()
@@ -101,7 +101,7 @@ final class Driver: @unchecked Sendable {
     private var isStarted = false
     private var hasRequests = false
     private var isClosed = false
-    private var pauses = PauseTimers()
+    private var sleeps = SleepTimers()
     private var progress = ProgressWatch()
     /// Up to when the sockets had been read at this iteration's timer input; nil if it has none.
     private var timerTime: Instant?
@@ -109,9 +109,9 @@ final class Driver: @unchecked Sendable {
 
     /// - Parameter nodes: The nodes' names in messages, in the order of the links.
     init(
-        _ links: any NodeLinks, nodes: [String], loop: EventLoop, policy: Policy, observers: Observers
+        _ transport: any Transport, nodes: [String], loop: EventLoop, policy: Policy, observers: Observers
     ) {
-        self.links = links
+        self.transport = transport
         self.nodes = nodes
         inbox = Locked(Inbox(nodes: nodes.count))
         self.loop = loop
@@ -131,7 +131,7 @@ final class Driver: @unchecked Sendable {
         observers.attach(self)
         loop.perform {
             self.engine.reportsSteps = self.observers.wantSteps
-            (self.links as? RenewingLinks)?.onFailure = self.reportFailedCredentials
+            (self.transport as? CredentialRefresher)?.onFailure = self.reportFailedCredentials
             if !connectingOnDemand { self.connect() }
         }
     }
@@ -180,25 +180,25 @@ extension Driver {
             return begin(request, of: resource).map { .acquire($0, details) }
         case .adopt(let request, let resource, let details, let adoption):
             return begin(request, of: resource).map { .adopt($0, details, adoption) }
-        case .detach(let lock, let caller):
-            guard detaching[lock] == nil else {
+        case .detach(let session, let caller):
+            guard detaching[session] == nil else {
                 caller.answer(false)
                 return nil
             }
-            detaching[lock] = caller
-            return .detach(lock)
+            detaching[session] = caller
+            return .detach(session)
         case .cancel(let request):
-            return request.lock.map { .cancel($0) }
-        case .extend(let lock, let resource, let ttl, let caller):
+            return request.session.map { .cancel($0) }
+        case .extend(let session, let resource, let ttl, let caller):
             extensionCount += 1
             let id = ExtensionID(number: extensionCount)
             extensions[id] = Extension(resource: resource, caller: caller)
-            return .extend(lock, id, ttl: ttl)
-        case .release(let lock):
-            return .release(lock)
-        case .drop(let lock):
-            if let event = event(.dropped, about: lock) { observe(event) }
-            return .drop(lock)
+            return .extend(session, id, ttl: ttl)
+        case .release(let session):
+            return .release(session)
+        case .drop(let session):
+            if let event = event(.dropped, about: session) { observe(event) }
+            return .drop(session)
         case .adminRequest(let adminRequest, let caller):
             adminRequestCount += 1
             let id = AdminRequestID(number: adminRequestCount)
@@ -207,17 +207,17 @@ extension Driver {
         case .health(let trial, let caller):
             caller.answer(health(trial: trial))
             return nil
-        case .pause(let pause):
-            pauses.add(pause)
+        case .sleep(let sleep):
+            sleeps.add(sleep)
             return nil
-        case .cancelPause(let pause):
-            pauses.remove(pause)
+        case .cancelSleep(let sleep):
+            sleeps.remove(sleep)
             return nil
         case .observersChanged:
             engine.reportsSteps = observers.wantSteps
             return nil
-        case .beginWork(let lock):
-            return .beginWork(lock)
+        case .beginWork(let session):
+            return .beginWork(session)
         case .afterEarlier(let caller):
             caller.resume()
             return nil
@@ -234,20 +234,20 @@ extension Driver {
     }
 
     /// Returns the request's ID in the engine; nil if it is refused at once.
-    private func begin(_ request: LockRequest, of resource: Resource) -> LockID? {
+    private func begin(_ request: LockRequest, of resource: Resource) -> SessionID? {
         if !exchange(&hasRequests, with: true) {
             observers.stopKeepingEarlyEvents()
             engine.reportsSteps = observers.wantSteps
         }
         let failure: RedlockError
-        switch request.begin(as: { engine.newLock() }) {
-        case .begun(let lock):
-            callers.insert(request, of: resource, as: lock)
-            return lock
+        switch request.begin(as: { engine.newSession() }) {
+        case .begun(let session):
+            callers.insert(request, of: resource, as: session)
+            return session
         case .cancelled:
             failure = error(Refusal(reason: .cancelled, attempts: 0, votes: []), about: resource)
         case .tooMany:
-            let message = "\(Limits.locks) locks are already held or pending (the per-client limit)"
+            let message = "\(Limits.sessions) locks are already held or pending (the per-client limit)"
             failure = RedlockError(.unavailable, message, resource: resource)
         }
         request.finish(.failure(failure))?.resume()
@@ -256,8 +256,8 @@ extension Driver {
 
     private func timerFired(receivedUntil: Instant) {
         timerTime = receivedUntil
-        pauses.finish(dueAt: clock.now())
-        links.handleTimer()
+        sleeps.finish(dueAt: clock.now())
+        transport.handleTimer()
         handle(.timer(receivedUntil: receivedUntil))
     }
 
@@ -298,7 +298,7 @@ extension Driver {
     /// Sends the gathered bytes, and sets the timer.
     private func endIteration() {
         guard !isClosed else { return }
-        links.flush()
+        transport.flush()
         if let start = unwrittenSince.take(), !clock.isManual, clock.now() - start >= Limits.lateWrite {
             engine.recordLateWrite(batchesSince: start, at: clock.now())
         }
@@ -313,8 +313,8 @@ extension Driver {
             observe(noProgress(engine.dueParts(at: time)))
         }
         if deadline < .distantFuture { loop.wake(at: progress.wakeTime(for: deadline).nanoseconds) }
-        if let deadline = links.deadline { loop.wake(at: deadline) }
-        if let end = pauses.nextEnd { loop.wake(at: end.nanoseconds) }
+        if let deadline = transport.deadline { loop.wake(at: deadline) }
+        if let end = sleeps.nextEnd { loop.wake(at: end.nanoseconds) }
         if let deadline = inbox.withLock({ $0.deadline }) { loop.wake(at: deadline.nanoseconds) }
     }
 }
@@ -326,26 +326,26 @@ extension Driver {
         switch directive {
         case .dial(let node, let id):
             switch id.role {
-            case .commands: links.connect(node, id: id, handler(node, id: id))
-            case .subscriptions: links.listen(node, handler(node, id: id))
+            case .commands: transport.connect(node, id: id, handler(node, id: id))
+            case .subscriptions: transport.listen(node, handler(node, id: id))
             }
         case .endDial(let node, let id):
             // An orderly end, because servers log a reset.
             disconnect(node, id: id, discardUnsent: false)
         case .select(let node, let id):
-            links.select(node, id: id)
+            transport.select(node, id: id)
         case .disconnect(let node, let id, let discardUnsent):
-            if !discardUnsent { links.flush() }
+            if !discardUnsent { transport.flush() }
             disconnect(node, id: id, discardUnsent: discardUnsent)
         case .broadcast(let command, let targets, _, let awaiting):
             for _ in awaiting { votesInFlight.enter() }
-            links.send(command, to: targets)
+            transport.send(command, to: targets)
         case .send(let command, let node):
-            links.send(command, to: NodeSet(node))
+            transport.send(command, to: NodeSet(node))
         case .subscribe(let key, let node):
-            links.subscribe(true, to: key, at: node)
+            transport.subscribe(true, to: key, at: node)
         case .unsubscribe(let key, let node):
-            links.subscribe(false, to: key, at: node)
+            transport.subscribe(false, to: key, at: node)
         case .endParts(let parts):
             for _ in parts { votesInFlight.leave() }
         case .awaitVotes:
@@ -361,12 +361,12 @@ extension Driver {
 
     private func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
         switch id.role {
-        case .commands: links.disconnect(node, id: id, discardUnsent: discardUnsent)
-        case .subscriptions: links.stopListening(node)
+        case .commands: transport.disconnect(node, id: id, discardUnsent: discardUnsent)
+        case .subscriptions: transport.stopListening(node)
         }
     }
 
-    private func handler(_ node: Int, id: ConnectionID) -> (LinkEvent) -> Void {
+    private func handler(_ node: Int, id: ConnectionID) -> (ConnectionEvent) -> Void {
         { [self] event in
             switch event {
             case .connected(let handshake): handle(.connected(node: node, id, handshake))
@@ -388,17 +388,17 @@ extension Driver {
 extension Driver {
     private func answer(_ answer: CallerAnswer) {
         switch answer {
-        case .granted(let lock, let grant, let ownerID):
-            let state = LeaseState(lock, ownerID: ownerID, grant: grant)
-            let request = callers.replaceRequest(of: lock, by: state)
+        case .granted(let session, let grant, let ownerID):
+            let state = LeaseState(session, ownerID: ownerID, grant: grant)
+            let request = callers.replaceRequest(of: session, by: state)
             if let caller = request?.finish(.success(state)) { answered.append(caller) }
-        case .refused(let lock, let refusal):
-            guard let recipient = callers.remove(lock) else { return }
+        case .refused(let session, let refusal):
+            guard let recipient = callers.remove(session) else { return }
             if let caller = recipient.request?.finish(.failure(error(refusal, about: recipient.resource))) {
                 answered.append(caller)
             }
-        case .extended(let lock, let validUntil, let callers):
-            self.callers.lease(of: lock)?.recordRenewal(until: validUntil)
+        case .extended(let session, let validUntil, let callers):
+            self.callers.lease(of: session)?.recordRenewal(until: validUntil)
             for caller in callers {
                 extensions.removeValue(forKey: caller)?.caller.answer(.success(validUntil))
             }
@@ -410,33 +410,33 @@ extension Driver {
                     votes: votes(refusal.votes, after: refusal.pause))
                 call.caller.answer(.failure(error))
             }
-        case .validityReduced(let lock, let validUntil):
-            callers.lease(of: lock)?.recordClockGain(until: validUntil, at: clock.now())
-        case .lost(let lock, let loss), .foundGone(let lock, let loss):
-            guard let recipient = callers[lock] else { return }
+        case .validityReduced(let session, let validUntil):
+            callers.lease(of: session)?.recordClockGain(until: validUntil, at: clock.now())
+        case .lost(let session, let loss), .foundGone(let session, let loss):
+            guard let recipient = callers[session] else { return }
             recipient.lease?.withLock { $0.mayHaveLostKeys = !loss.reason.leavesKeysIntact }
             recipient.lease?.recordLoss(
                 RedlockError(
                     loss.reason == .shutDown ? .shutDown : .lost, loss.message, resource: recipient.resource,
                     votes: votes(loss.votes, after: loss.pause)))
-        case .stepsDown(let lock):
-            guard let recipient = callers[lock] else { return }
+        case .stepsDown(let session):
+            guard let recipient = callers[session] else { return }
             recipient.lease?.stepDown(
                 RedlockError(.shutDown, Loss.Reason.shutDown.message, resource: recipient.resource))
-        case .minimumHoldNotKept(let lock):
-            reportLostMinimumHold(of: lock)
-        case .released(let lock):
-            forgetLease(of: lock)
-        case .detached(let lock, let isForgotten):
-            if isForgotten { forgetLease(of: lock) }
-            detaching.removeValue(forKey: lock)?.answer(isForgotten)
+        case .minimumHoldNotKept(let session):
+            reportLostMinimumHold(of: session)
+        case .released(let session):
+            forgetLease(of: session)
+        case .detached(let session, let isForgotten):
+            if isForgotten { forgetLease(of: session) }
+            detaching.removeValue(forKey: session)?.answer(isForgotten)
         case .adminAnswered(let id, let answers):
             adminRequests.removeValue(forKey: id)?.answer(answers)
         }
     }
 
-    private func forgetLease(of lock: LockID) {
-        if let lease = callers.remove(lock)?.lease { answered += lease.recordRelease() }
+    private func forgetLease(of session: SessionID) {
+        if let lease = callers.remove(session)?.lease { answered += lease.recordRelease() }
     }
 
     private func error(_ refusal: Refusal, about resource: Resource) -> RedlockError {
@@ -468,7 +468,7 @@ extension Driver {
 extension Driver {
     private func shutDown(_ waiter: Suspension?) -> Input? {
         isShuttingDown.withLock { $0 = true }
-        pauses.shutDown()
+        sleeps.shutDown()
         if let waiter {
             guard !isClosed else {
                 waiter.resume()
@@ -486,9 +486,9 @@ extension Driver {
                 // From here on, a thread that posts a message answers it itself. The last `iterate` answers those posted before.
                 isClosed = true
                 inbox.withLock { $0.close() }
-                pauses.close()
+                sleeps.close()
                 // Their handlers hold this driver.
-                links.close()
+                transport.close()
                 loop.stop()
                 observers.detach(self)
                 for waiter in exchange(&shutdownWaiters, with: []) { waiter.resume() }

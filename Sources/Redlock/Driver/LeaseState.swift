@@ -10,7 +10,7 @@ struct LeaseState: Sendable {
         fileprivate var storedWatchers: Watchers?
         /// Zero for none.
         let fencingToken: Int64
-        let lock: LockID
+        let session: SessionID
         let mode: Mode
         fileprivate let ownerID: OwnerID
         /// The lease may be over, and is being checked. It is not valid until it is extended.
@@ -59,10 +59,10 @@ struct LeaseState: Sendable {
 
     private let values: Locked<Values>
 
-    init(_ lock: LockID, ownerID: OwnerID, grant: Grant) {
+    init(_ session: SessionID, ownerID: OwnerID, grant: Grant) {
         values = Locked(
             Values(
-                validUntil: grant.validUntil, fencingToken: grant.fencingToken ?? 0, lock: lock, mode: grant.mode,
+                validUntil: grant.validUntil, fencingToken: grant.fencingToken ?? 0, session: session, mode: grant.mode,
                 ownerID: ownerID))
     }
 

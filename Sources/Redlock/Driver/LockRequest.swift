@@ -8,15 +8,15 @@ struct LockRequest: Sendable {
     typealias Outcome = Result<LeaseState, RedlockError>
 
     private struct State {
-        /// Under the mutex, for the reason that ``Answering`` gives.
+        /// Under the mutex, for the reason that ``ReplyPromise`` gives.
         var outcome = AnswerState<Outcome>.empty
-        var lock: LockID?
+        var session: SessionID?
         var isCancelled = false
     }
 
     private let state = Locked(State())
 
-    var lock: LockID? { state.withLock { $0.lock } }
+    var session: SessionID? { state.withLock { $0.session } }
 }
 
 // MARK: - From the caller's task
@@ -50,7 +50,7 @@ extension LockRequest {
 
 extension LockRequest {
     enum Beginning {
-        case begun(LockID)
+        case begun(SessionID)
         /// The task was cancelled before the driver knew the request.
         case cancelled
         /// All lock IDs are in use.
@@ -58,11 +58,11 @@ extension LockRequest {
     }
 
     /// Begins the request under a lock ID that `makeID` makes.
-    func begin(as makeID: () -> LockID?) -> Beginning {
+    func begin(as makeID: () -> SessionID?) -> Beginning {
         state.withLock { state in
             guard !state.isCancelled else { return .cancelled }
-            state.lock = makeID()
-            return state.lock.map { .begun($0) } ?? .tooMany
+            state.session = makeID()
+            return state.session.map { .begun($0) } ?? .tooMany
         }
     }
 

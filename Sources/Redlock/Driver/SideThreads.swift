@@ -7,34 +7,34 @@ internal import RedlockPlatform
 /// quick jobs share a few. A thread ends when no job waits. The pool of tasks would not do: it has as many threads as
 /// processors.
 final class SideThreads: Sendable {
-    typealias Job = @Sendable () -> Void
-    typealias Start = @Sendable (@escaping Job) throws(ThreadError) -> Void
+    typealias Work = @Sendable () -> Void
+    typealias Start = @Sendable (@escaping Work) throws(ThreadError) -> Void
 
     /// The most threads at a time. Further jobs wait, in order.
     static let maximumThreads = 16
 
-    static let shared = SideThreads { job throws(ThreadError) in try startThread("redlock-cancel", job) }
+    static let shared = SideThreads { work throws(ThreadError) in try startThread("redlock-cancel", work) }
 
     private struct State {
         /// No job may be freed under the mutex, because that may run a `deinit` of the user.
-        var jobs = Deque<Job>()
+        var pending = Deque<Work>()
         var threads = 0
         /// Threads that are starting, or are between two jobs.
         var free = 0
 
         /// Returns whether the caller must start a thread, and counts that thread.
         mutating func addsThread() -> Bool {
-            guard !jobs.isEmpty, free == 0, threads < maximumThreads else { return false }
+            guard !pending.isEmpty, free == 0, threads < maximumThreads else { return false }
             threads += 1
             free = 1
             return true
         }
 
         /// Returns the oldest job for a free thread; nil if that thread must end.
-        mutating func take() -> Job? {
+        mutating func take() -> Work? {
             free -= 1
-            if jobs.isEmpty { threads -= 1 }
-            return jobs.popFirst()
+            if pending.isEmpty { threads -= 1 }
+            return pending.popFirst()
         }
     }
 
@@ -46,9 +46,9 @@ final class SideThreads: Sendable {
     }
 
     /// If the system refuses a thread, the job waits for one that runs. If none runs, it runs on the calling thread.
-    func run(_ job: @escaping Job) {
+    func run(_ work: @escaping Work) {
         let addsThread = state.withLock { state in
-            state.jobs.append(job)
+            state.pending.append(work)
             return state.addsThread()
         }
         if addsThread { addThread() }
@@ -74,9 +74,9 @@ final class SideThreads: Sendable {
 
     /// Runs a job, and frees it before this thread counts as free. Returns false if no job waits.
     private func runNext() -> Bool {
-        let (job, addsThread) = state.withLock { ($0.take(), $0.addsThread()) }
+        let (work, addsThread) = state.withLock { ($0.take(), $0.addsThread()) }
         if addsThread { addThread() }
-        job?()
-        return job != nil
+        work?()
+        return work != nil
     }
 }

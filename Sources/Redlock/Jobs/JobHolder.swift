@@ -40,7 +40,7 @@ package struct JobHolder<Held: Lease>: Sendable {
                         .unavailable, message: "too few nodes could read and write the job's record", votes: votes)
                 }
                 try WaitScope.check()
-                await pause()
+                await backOff()
             case .askNodes, .release: break
             }
         }
@@ -76,7 +76,7 @@ package struct JobHolder<Held: Lease>: Sendable {
             let hasTime = clock.now() < earliestEnd || lease.isValid && !WaitScope.isInterrupted
             // A shutdown releases a lease that has expired, and then closes the connections.
             guard outcome == .succeeded, hasTime, !lease.state.releaseBegun else { return votes }
-            await pause()
+            await backOff()
         }
         return nil
     }
@@ -85,8 +85,8 @@ package struct JobHolder<Held: Lease>: Sendable {
         machine.receive(await lease.driver.adminRequest(machine.nodeRequest))
     }
 
-    private func pause() async {
-        await Pause(until: clock.now() + Self.retryInterval, isInterruptible: false).wait(on: lease.driver)
+    private func backOff() async {
+        await Sleep(until: clock.now() + Self.retryInterval, isInterruptible: false).wait(on: lease.driver)
     }
 
     private func error(_ code: RedlockError.Code, message: String, votes: [Vote]) -> RedlockError {

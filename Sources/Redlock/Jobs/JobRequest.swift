@@ -18,7 +18,7 @@ package struct JobRequest: Sendable {
     /// - Throws: ``RedlockError`` with the code `invalidArgument`.
     package init(
         _ resource: Resource, run: ScheduledRun, of timetable: Timetable? = nil, ttl: Duration?,
-        memory: Duration? = nil,
+        retention: Duration? = nil,
         isRerun: Bool = false,
         policy: JobPolicy, configuration: Redlock.Configuration
     ) throws(RedlockError) {
@@ -27,8 +27,8 @@ package struct JobRequest: Sendable {
         self.ttl = ttl ?? configuration.ttl
         try configuration.checkTTL(self.ttl, of: resource)
         if let problem = policy.problem { throw invalid(problem) }
-        if let memory, !JobPolicy.timeLimits.contains(memory) {
-            throw invalid("the run's retention time is \(memory); it must be from 1 second to 366 days")
+        if let retention, !JobPolicy.timeLimits.contains(retention) {
+            throw invalid("the run's retention time is \(retention); it must be from 1 second to 366 days")
         }
         try refuseURL(Array(run.name.utf8), as: "the run name")
         guard (1...Run.nameBytes).contains(run.name.utf8.count) else {
@@ -44,7 +44,7 @@ package struct JobRequest: Sendable {
         timeLimit = policy.timeLimit
         rules = RunRequest(
             run.run, attempts: policy.attempts, retryDelay: policy.retryDelay.millisecondsRoundedUp,
-            memory: memory?.millisecondsRoundedUp)
+            retention: retention?.millisecondsRoundedUp)
         rules.isRerun = isRerun
         rules.startingDeadline = policy.startingDeadline?.millisecondsRoundedUp
     }
@@ -59,10 +59,10 @@ package struct JobRequest: Sendable {
     }
 
     /// The pause before the next attempt; nil if none is left, or the next run is due first.
-    package func pause(after failure: RunAttempt, at now: Int64) -> Duration? {
-        let pause = rules.pause(after: failure)
-        guard failure.number < rules.attempts, now + pause < (rules.run.times?.next ?? .max) else { return nil }
-        return .milliseconds(pause)
+    package func delay(after failure: RunAttempt, at now: Int64) -> Duration? {
+        let delay = rules.delay(after: failure)
+        guard failure.number < rules.attempts, now + delay < (rules.run.times?.next ?? .max) else { return nil }
+        return .milliseconds(delay)
     }
 
     /// - Parameter now: Milliseconds since 1970.

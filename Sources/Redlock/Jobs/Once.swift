@@ -23,7 +23,7 @@ extension Redlock {
     ///   - ttl: How long the lock outlives a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
     ///   - wait: How long to wait while another process holds the lock, to take over if it fails. Allow for the whole work of that
     ///     process: after this time, the call throws `heldByAnother`.
-    ///   - memory: How long the nodes remember the run after its last attempt: 1 s to 366 days. By default, a named run is
+    ///   - retention: How long the nodes remember the run after its last attempt: 1 s to 366 days. By default, a named run is
     ///     remembered forever, in a key of about 1 kB. A scheduled run is always remembered until the next one is due, and the job's
     ///     last success until the next success.
     ///   - rerun: Whether to make an attempt at once, even if the run is done or has no attempt left. Every call that passes true runs
@@ -39,11 +39,11 @@ extension Redlock {
     public func once<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,
         ttl: Duration? = nil, waitingUpTo wait: Duration,
-        rememberedFor memory: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
+        rememberedFor retention: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Value
     ) async throws -> Value? {
         var request = try JobRequest(
-            resource.lockResource, run: run, ttl: ttl, memory: memory, isRerun: rerun, policy: policy,
+            resource.lockResource, run: run, ttl: ttl, retention: retention, isRerun: rerun, policy: policy,
             configuration: configuration)
         let deadline = self.deadline(after: wait)
         switch try await beginRun(&request, kind: kind, until: deadline) {
@@ -74,7 +74,7 @@ extension Redlock {
             guard lease.isValid else { throw lease.endedEarly }
             return value
         }
-        if let timer { lease.driver.post(.cancelPause(timer)) }
+        if let timer { lease.driver.post(.cancelSleep(timer)) }
         let bodyResult = hasReturned ? .success(()) : ended?.map { _ in }
         var result = ended ?? .failure(lease.endedEarly)
         var outcome = RunAttempt.Outcome.succeeded
@@ -95,10 +95,10 @@ extension Redlock.Lease {
     }
 
     /// Starts a timer that tells the holder to stop. The lease is still renewed.
-    fileprivate func stop(after limit: Duration) -> Pause {
+    fileprivate func stop(after limit: Duration) -> Sleep {
         let reason = RedlockError(.timeLimitExceeded, "time limit of \(limit) exceeded", resource: resource)
-        let timer = Pause(until: driver.clock.now() + Nanoseconds(limit)) { [state] in state.stepDown(reason) }
-        driver.post(.pause(timer))
+        let timer = Sleep(until: driver.clock.now() + Nanoseconds(limit)) { [state] in state.stepDown(reason) }
+        driver.post(.sleep(timer))
         return timer
     }
 }

@@ -27,13 +27,13 @@ extension Redlock {
             if let success = await success(of: request) { return .declined(.done(success)) }
             do {
                 let start: RunStart<Held> = try await decideUnderLock(&request, until: deadline)
-                guard case .declined(.pausing(let milliseconds)) = start else { return start }
+                guard case .declined(.backingOff(let milliseconds)) = start else { return start }
                 var event = Event(kind: .runDelayed)
                 event.resource = request.resource
                 event.run = request.run.name
                 event.retryIn = .milliseconds(milliseconds)
                 driver.observe(event)
-                await Pause(until: driver.clock.now() + .milliseconds(milliseconds)).wait(on: driver)
+                await Sleep(until: driver.clock.now() + .milliseconds(milliseconds)).wait(on: driver)
             } catch let error as RedlockError {
                 // Another process may have done the run while this one waited.
                 guard let success = await success(of: request) else { throw error }
@@ -75,7 +75,7 @@ extension Redlock {
         let key = RecordKey.run(request.run.name, of: request.key)
         let reading = await readRecord(under: key, of: request.key, endsAtQuorum: true)
         if !reading.writeBacks.isEmpty {
-            driver(for: request.key).post(.adminRequest(.send(reading.writeBacks), Answering()))
+            driver(for: request.key).post(.adminRequest(.send(reading.writeBacks), ReplyPromise()))
         }
         return reading.records[0].latest.flatMap { $0.outcome == .succeeded ? $0 : nil }
     }

@@ -65,10 +65,10 @@ extension Redlock {
             }
             let nextRun = attempt.run.times?.next ?? .max
             let timer = holder.lease.driver.warnIfBodyRuns(
-                under: holder.lease.lock,
+                under: holder.lease.session,
                 after: Nanoseconds(clampingMilliseconds: nextRun - driver.clock.wallMilliseconds),
                 reason: "run \(attempt.run.name) has not ended, and the next run is due")
-            defer { holder.lease.driver.post(.cancelPause(timer)) }
+            defer { holder.lease.driver.post(.cancelSleep(timer)) }
             let end = await work(on: attempt, as: holder, timeLimit: request.timeLimit, isolation: isolation) { run in
                 PacedTask.current?.setInUserCode(true)
                 defer { PacedTask.current?.setInUserCode(false) }
@@ -83,7 +83,7 @@ extension Redlock {
             event.reason = error.message
             event.votes = error.votes
             driver.observe(event)
-            await Pause(until: driver.clock.now() + .milliseconds(request.rules.retryDelay)).wait(on: driver)
+            await Sleep(until: driver.clock.now() + .milliseconds(request.rules.retryDelay)).wait(on: driver)
             return false
         }
     }
@@ -93,7 +93,7 @@ extension Redlock {
             (times.last..<times.next).contains(now)
         {
             let length = min(.milliseconds(times.next - now), Self.wallClockInterval)
-            await Pause(until: driver.clock.now() + length).wait(on: driver)
+            await Sleep(until: driver.clock.now() + length).wait(on: driver)
             try WaitScope.check()
             if driver.isShuttingDown.withLock({ $0 }) {
                 throw RedlockError(.shutDown, Loss.Reason.shutDown.message, resource: request.resource)

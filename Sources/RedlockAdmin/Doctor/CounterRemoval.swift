@@ -92,7 +92,7 @@ package struct CounterRemoval: Sendable {
         let isInBraces =
             key.starts(with: "{".utf8 + keys.prefix) && closingBrace == key.count - Command.counterSuffix.count - 1
         if isInBraces, !keys.isOnCluster { return true }
-        return key.starts(with: keys.tag + keys.prefix) && HashSlot.tag(of: key) == HashSlot.tag(of: keys.record)
+        return key.starts(with: keys.tag + keys.prefix) && HashSlot.tag(of: key) == HashSlot.tag(of: keys.marker)
     }
 
     private func forget(

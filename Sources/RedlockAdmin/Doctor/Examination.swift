@@ -16,17 +16,17 @@ package final class Examination: Sendable {
     private let key: [UInt8]
     private let keySpaces: [KeySpace]
     private let timeout: Nanoseconds
-    private let makeLinks: LinkMaker
+    private let makeTransport: TransportMaker
 
     /// - Parameters:
     ///   - tls: The TLS files for all nodes.
     ///   - key: A key that no client uses, for the trials of the permissions.
-    ///   - makeLinks: Makes the links to nodes, as a client does.
+    ///   - makeTransport: Makes the links to nodes, as a client does.
     ///   - timeout: How long each node may take for all of its answers. All nodes are asked at the same time.
     package init(
         _ urls: [String], replacing old: [String]?, tls: TLSSettings = TLSSettings(), key: [UInt8],
         keySpaces: [KeySpace] = [KeySpace()],
-        timeout: Nanoseconds, makeLinks: @escaping LinkMaker
+        timeout: Nanoseconds, makeTransport: @escaping TransportMaker
     ) throws(NodeAddress.ParseError) {
         let nodes = try NodeLists(urls, replacing: old, tls: tls)
         addresses = nodes.addresses
@@ -34,7 +34,7 @@ package final class Examination: Sendable {
         self.key = key
         self.keySpaces = keySpaces
         self.timeout = timeout
-        self.makeLinks = makeLinks
+        self.makeTransport = makeTransport
     }
 
     /// The system refuses this process a thread or a descriptor, so the nodes cannot be examined.
@@ -72,10 +72,10 @@ package final class Examination: Sendable {
             var report =
                 address.store == .redis
                 ? try Probe.ask(node: address, key: key, keySpaces: keySpaces, policy: policy, until: deadline)
-                : ServerReport(try Probe.ask(address, by: makeLinks, until: deadline), policy: policy)
+                : ServerReport(try Probe.ask(address, by: makeTransport, until: deadline), policy: policy)
             // The members of a set of Sentinels or a cluster agree on their primary.
             if address.store != .etcd, report.topology == nil {
-                report.primaries = Probe.primaries(of: address, by: makeLinks, until: deadline)
+                report.primaries = Probe.primaries(of: address, by: makeTransport, until: deadline)
             }
             return .success(report)
         } catch {

@@ -55,10 +55,10 @@ extension NodeFindings {
                     seen: isNew
                         ? "the server or the key prefix is new, or the server has lost all its data"
                         : "the server may have lost locks in a failover, a restart or a restore",
-                    risk: server.hasRecord
+                    risk: server.hasMarker
                         ? "New jobs wait for up to \(left). Holders keep their locks."
                         : "New jobs wait for up to \(left) after the first client has connected. Running the doctor does not start the quarantine.",
-                    change: server.hasRecord || isNew
+                    change: server.hasMarker || isNew
                         ? "Nothing. The quarantine ends by itself."
                         : "To begin the quarantine now, take any lock on these nodes: redlock run any -- true"))
         }
@@ -69,7 +69,7 @@ extension NodeFindings {
                     seen: "the server hides information that the quarantine needs (\(hidden))",
                     risk:
                         "Without run_id and role, clients cannot detect a failover or a restart that loses locks but keeps the node record. "
-                        + "Without TIME or the key \(NodeRecord.name), each process may wait for a whole quarantine.",
+                        + "Without TIME or the key \(DataLossMarker.name), each process may wait for a whole quarantine.",
                     change:
                         "Grant the missing permissions, and check --key-prefix. If this is a proxy, connect directly to the server."
                 )

@@ -106,7 +106,7 @@ extension NodeFindings {
 }
 
 extension NodeFindings {
-    private static func finding(_ notReady: NodeFactsReader.NotReady) -> Finding {
+    private static func finding(_ notReady: ServerInfoReader.NotReady) -> Finding {
         func finding(_ code: Finding.Code, _ seen: String, _ change: String) -> Finding {
             Finding(
                 .problem, code: code, seen: seen, risk: "Its vote does not count during that time.",

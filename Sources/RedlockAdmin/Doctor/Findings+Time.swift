@@ -5,7 +5,7 @@ extension NodeFindings {
         var findings: [Finding] = []
         let trip = server.roundTrip
         let timeout = expected.policy.nodeTimeout
-        let longestAttempt = min(expected.policy.patience, expected.policy.longestAttempt)
+        let longestAttempt = min(expected.policy.lateReplyTimeout, expected.policy.longestAttempt)
         let change = "Use a node that is closer or less busy. On Redis, SLOWLOG GET shows slow commands."
         // An attempt may need two round trips: one confirms the server, and one sets the key.
         if trip.median * 2 >= longestAttempt {

@@ -145,7 +145,7 @@ package struct KeySearch: Sendable {
                 }
                 if scan.cursor != nil { result.failure = timedOut }
                 // A key that does not exist is redirected while its slot is being moved.
-                let absent = ["GET"].words + [location.keys.record + ":absent".utf8]
+                let absent = ["GET"].words + [location.keys.marker + ":absent".utf8]
                 if location.keys.isOnCluster, try Probe.ask([absent], connection: &connection)[0].showsCluster {
                     result.failure = "the hash slot is being moved"
                 }
@@ -195,7 +195,7 @@ package struct KeySearch: Sendable {
             case .locksAndState: false
             case .ownLocksAndJobs: isCounter || RecordKey.isOfRun(key)
             }
-        let others = [NodeRecord.name, Partition.countKey] + Command.SideKey.allCases.map(\.suffix)
+        let others = [DataLossMarker.name, Partition.countKey] + Command.SideKey.allCases.map(\.suffix)
         let length = key.count - tag.count
         return key.starts(with: tag + prefix) && length > keyPrefix.count && length <= Limits.resourceBytes
             && !isLeftOut && !others.contains(where: ends)

@@ -34,21 +34,21 @@ package struct Location: Sendable {
     }
 
     private init(of node: NodeAddress, keys: KeySpace, until deadline: Int64) throws(ProbeFailure) {
-        let link: BlockingLink
+        let transport: BlockingTransport
         do {
-            link = try BlockingLink {
-                RedisLinks(to: [node], loop: $0, keys: keys, for: .reading)
+            transport = try BlockingTransport {
+                RedisTransport(to: [node], loop: $0, keys: keys, for: .reading)
             }
         } catch {
             throw .connection(.noDescriptor(error.description))
         }
-        defer { link.end() }
-        while let event = link.next(until: deadline) {
+        defer { transport.end() }
+        while let event = transport.next(until: deadline) {
             if case .closed(let reason, let kind) = event {
                 throw kind == .denied ? .givesNoLocks(reason) : .noPrimary(reason)
             }
             guard case .connected = event else { continue }
-            let found = link.inspect { ($0 as? RedisLinks)?.location(of: 0) }
+            let found = transport.inspect { ($0 as? RedisTransport)?.location(of: 0) }
             server = found?.servers.primary ?? node
             self.keys = found?.keys ?? keys
             servers = found?.servers
@@ -92,7 +92,7 @@ package struct TopologyReport: Sendable {
         guard let replies = try? Probe.ask(questions.map(\.words), connection: &connection),
             case .list(let words) = replies[0]
         else { return }
-        detectionTime = NodeFactsReader.setting(setting, words: words).flatMap { Int64($0) }.map {
+        detectionTime = ServerInfoReader.setting(setting, words: words).flatMap { Int64($0) }.map {
             Nanoseconds(clampingMilliseconds: $0)
         }
         // The reply is `OK 2 usable Sentinels…`, or `NOQUORUM 1 usable Sentinels…`.

@@ -48,8 +48,8 @@ package struct NodeAnswers: Sendable {
 
     /// When the node's facts had arrived.
     package var answeredAt: Instant
-    /// The answers to the questions of ``NodeFactsReader``.
-    package var facts: [Reply]
+    /// The answers to the questions of ``ServerInfoReader``.
+    package var infoReplies: [Reply]
     /// The answers to ``questions``.
     package var info: [Reply]
     /// The answers to the trials of ``Permission/all``.
@@ -68,11 +68,11 @@ package struct NodeAnswers: Sendable {
     package var stranger: Reply?
 
     package init(
-        answeredAt: Instant, facts: [Reply], info: [Reply], permissions: [Reply], clock: [ClockSample],
+        answeredAt: Instant, infoReplies: [Reply], info: [Reply], permissions: [Reply], clock: [ClockSample],
         hasPassword: Bool = false, stranger: Reply? = nil
     ) {
         self.answeredAt = answeredAt
-        self.facts = facts
+        self.infoReplies = infoReplies
         self.info = info
         self.permissions = permissions
         self.clock = clock

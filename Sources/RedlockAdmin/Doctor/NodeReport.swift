@@ -119,10 +119,10 @@ package struct ServerReport: Sendable {
     /// The same for two names of one server, and for members of one cluster that share their keys.
     package var runID: String?
     /// Warnings that a SQL or etcd node reports about itself.
-    package var remarks: [NodeFacts.Remark] = []
+    package var remarks: [ServerInfo.Remark] = []
     package var uptime: Nanoseconds?
     /// Why the server is not ready; nil if it is ready.
-    package var notReady: NodeFactsReader.NotReady?
+    package var notReady: ServerInfoReader.NotReady?
     package var persistence = Persistence()
     package var memory = Memory()
     package var loop: LoopUse?
@@ -141,7 +141,7 @@ package struct ServerReport: Sendable {
     /// The permission without which clients refuse the node, unless their quarantine is off.
     package var missingPermission: String?
     /// Whether it has a record for its present incarnation. If not, a quarantine begins with the first client.
-    package var hasRecord = false
+    package var hasMarker = false
     /// The remaining time of the quarantine.
     package var quarantineLeft = Nanoseconds.zero
     /// Nil for a connection without TLS.

@@ -19,7 +19,7 @@ enum Probe {
     ) throws(ProbeFailure) -> ServerReport {
         if node.topology == .single {
             let answers = try ask(node, key: key, keys: keySpaces[0], until: deadline)
-            guard answers.facts.contains(where: \.showsCluster) else {
+            guard answers.infoReplies.contains(where: \.showsCluster) else {
                 return ServerReport(answers, policy: policy)
             }
         }
@@ -73,9 +73,9 @@ enum Probe {
     ) throws(ProbeFailure) -> NodeAnswers {
         var connection = try connect(address, until: deadline)
         try signIn(address, connection: &connection)
-        let facts: [Reply]
+        let infoReplies: [Reply]
         do {
-            facts = try ask(NodeFactsReader.handshake(recordKey: keys.record), connection: &connection)
+            infoReplies = try ask(ServerInfoReader.handshake(markerKey: keys.marker), connection: &connection)
         } catch {
             if case .connection(.ended) = error { throw .limitedProxy }
             throw error
@@ -93,7 +93,7 @@ enum Probe {
         let fencing = try ask([["EVAL", "return 0", "3"].words + fencedKeys], connection: &connection)[0]
         let permissions = try ask(Permission.all.map { $0.trial(on: key) }, connection: &connection)
         var answers = NodeAnswers(
-            answeredAt: answeredAt, facts: facts, info: info, permissions: permissions, clock: samples,
+            answeredAt: answeredAt, infoReplies: infoReplies, info: info, permissions: permissions, clock: samples,
             hasPassword: address.password != nil,
             stranger: address.password == nil ? nil : askAsStranger(address, key: key, until: deadline))
         answers.fencing = fencing

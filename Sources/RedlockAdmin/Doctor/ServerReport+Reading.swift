@@ -9,7 +9,8 @@ extension ServerReport {
         self.init()
         var info = InfoText("")
         // The fourth reply is the record, which anybody may have written.
-        for case .text(let text) in answers.facts.prefix(2) + answers.facts.dropFirst(NodeFactsReader.probeReplies)
+        for case .text(let text) in answers.infoReplies.prefix(2)
+            + answers.infoReplies.dropFirst(ServerInfoReader.probeReplies)
             + answers.info
         {
             info.add(text)
@@ -46,21 +47,21 @@ extension ServerReport {
     private static let longestUptimeSeconds: Int64 = 3_153_600_000
 
     private mutating func readHandshake(_ answers: NodeAnswers, policy: Policy) {
-        do throws(NodeFactsReader.NotReady) {
-            guard case .server(let facts) = try NodeFactsReader.handshake(answers.facts) else { return }
-            check(facts, at: answers.answeredAt, policy: policy)
+        do throws(ServerInfoReader.NotReady) {
+            guard case .server(let serverInfo) = try ServerInfoReader.handshake(answers.infoReplies) else { return }
+            check(serverInfo, at: answers.answeredAt, policy: policy)
         } catch {
             notReady = error
         }
     }
 
     /// Decides what a client would decide that connected now.
-    mutating func check(_ facts: NodeFacts, at now: Instant, policy: Policy) {
-        quarantine = Quarantine.atFirstSight(of: facts, at: now, policy: policy)
+    mutating func check(_ serverInfo: ServerInfo, at now: Instant, policy: Policy) {
+        quarantine = Quarantine.atFirstSight(of: serverInfo, at: now, policy: policy)
         if let quarantine { quarantineLeft = quarantine.until - now }
-        hidden = facts.hidden
-        hasRecord = facts.ownRecord != nil
-        missingPermission = facts.missingPermission
+        hidden = serverInfo.hidden
+        hasMarker = serverInfo.ownMarker != nil
+        missingPermission = serverInfo.missingPermission
     }
 
     /// Who may take and delete locks. Nil if that is unknown: the client without credentials got no answer, or this
@@ -120,7 +121,7 @@ extension ServerReport.Security {
         timesLeft = peer.chain.map { .seconds(min(max($0.end - now, -Self.longestTime), Self.longestTime)) }
         self.peer = peer
         guard case .list(let words)? = answers.plainPort else { return }
-        plainPort = NodeFactsReader.setting("port", words: words).flatMap { Int64($0) }.flatMap { $0 > 0 ? $0 : nil }
+        plainPort = ServerInfoReader.setting("port", words: words).flatMap { Int64($0) }.flatMap { $0 > 0 ? $0 : nil }
     }
 }
 
@@ -129,8 +130,8 @@ extension ServerReport.Persistence {
         keepsLog = info["aof_enabled"].map { $0 == "1" }
         lastWriteFailed = info["aof_last_write_status"].map { $0 != "ok" } ?? false
         guard case .list(let words) = settings else { return }
-        fsync = NodeFactsReader.setting("appendfsync", words: words).map { InfoText.printable($0) }
-        pausesOnRewrite = NodeFactsReader.setting("no-appendfsync-on-rewrite", words: words) == "yes"
+        fsync = ServerInfoReader.setting("appendfsync", words: words).map { InfoText.printable($0) }
+        pausesOnRewrite = ServerInfoReader.setting("no-appendfsync-on-rewrite", words: words) == "yes"
     }
 }
 

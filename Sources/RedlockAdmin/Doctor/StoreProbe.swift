@@ -4,7 +4,7 @@ import RedlockPlatform
 internal import RedlockRedis
 
 /// Makes the links to the nodes of any store.
-package typealias LinkMaker = @Sendable ([NodeAddress], EventLoop) -> any NodeLinks
+package typealias TransportMaker = @Sendable ([NodeAddress], EventLoop) -> any Transport
 
 /// What a node says, over the same links as every client uses.
 struct StoreAnswers: Sendable {
@@ -18,19 +18,19 @@ struct StoreAnswers: Sendable {
 extension Probe {
     /// Asks a node of any store. It blocks, and checks nothing.
     static func ask(
-        _ address: NodeAddress, by makeLinks: LinkMaker, until deadline: Int64
+        _ address: NodeAddress, by makeTransport: TransportMaker, until deadline: Int64
     ) throws(ProbeFailure) -> StoreAnswers {
-        let link: BlockingLink
+        let transport: BlockingTransport
         do throws(EventLoop.SystemError) {
-            link = try BlockingLink { makeLinks([address], $0) }
+            transport = try BlockingTransport { makeTransport([address], $0) }
         } catch {
             throw .connection(.noDescriptor(error.description))
         }
-        defer { link.end() }
+        defer { transport.end() }
         var answers = StoreAnswers(
             store: address.store, handshake: .unfit(""), answeredAt: now, clock: [])
         while true {
-            guard let event = link.next(until: deadline) else { throw .connection(.connectTimedOut) }
+            guard let event = transport.next(until: deadline) else { throw .connection(.connectTimedOut) }
             if case .connected(let handshake) = event {
                 answers.handshake = handshake
                 break
@@ -41,8 +41,8 @@ extension Probe {
         for _ in 0..<clockSamples {
             let wall = WallClock.microseconds
             let sentAt = now
-            link.send([Command(asking: .clock)])
-            guard let event = link.next(until: deadline) else { throw .connection(.answerTimedOut) }
+            transport.send([Command(asking: .clock)])
+            guard let event = transport.next(until: deadline) else { throw .connection(.answerTimedOut) }
             try check(event)
             guard case .answers(let all) = event, let answer = all.first else { continue }
             answers.clock.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: answer))
@@ -51,7 +51,8 @@ extension Probe {
     }
 
     /// Asks each address of each host of a node. Returns one address for each server that accepts writes; none if there is only one address.
-    static func primaries(of address: NodeAddress, by makeLinks: LinkMaker, until deadline: Int64) -> [String] {
+    static func primaries(of address: NodeAddress, by makeTransport: TransportMaker, until deadline: Int64) -> [String]
+    {
         let servers = address.members.flatMap { member -> [NodeAddress] in
             guard case .tcp(let host, let port) = member else { return [address.server(member)] }
             let found = (try? SocketAddress.resolve(host: host, port: port, numeric: false).get()) ?? []
@@ -62,7 +63,7 @@ extension Probe {
         return servers.compactMap { server in
             // An address that hangs must leave time for the others.
             let end = min(BootClock.nanoseconds + addressLimit, (BootClock.nanoseconds + deadline) / 2)
-            let name = try? ask(server, by: makeLinks, until: end).handshake.primary.get().name
+            let name = try? ask(server, by: makeTransport, until: end).handshake.primary.get().name
             return name.flatMap { seen.insert($0).inserted ? server.endpoint.description : nil }
         }
     }
@@ -71,7 +72,7 @@ extension Probe {
     private static let addressLimit: Int64 = 3_000_000_000
 
     /// Throws if the link has ended.
-    private static func check(_ event: LinkEvent) throws(ProbeFailure) {
+    private static func check(_ event: ConnectionEvent) throws(ProbeFailure) {
         guard case .closed(let reason, let kind) = event else { return }
         switch kind {
         case .refused: throw .connection(.refused)
@@ -89,12 +90,12 @@ extension ServerReport {
         version = Version(product: answers.store.name)
         roundTrip = RoundTrip(answers.clock)
         clock = ClockOffset(answers.clock)
-        guard case .server(let facts) = answers.handshake else { return }
-        check(facts, at: answers.answeredAt, policy: policy)
-        runID = facts.name?.excerpt()
-        remarks = facts.remarks
-        hidesReplicas = facts.replicas == nil && answers.store != .etcd
-        isReplica = facts.isReplica
+        guard case .server(let serverInfo) = answers.handshake else { return }
+        check(serverInfo, at: answers.answeredAt, policy: policy)
+        runID = serverInfo.name?.excerpt()
+        remarks = serverInfo.remarks
+        hidesReplicas = serverInfo.replicas == nil && answers.store != .etcd
+        isReplica = serverInfo.isReplica
     }
 }
 

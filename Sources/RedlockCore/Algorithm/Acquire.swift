@@ -1,7 +1,7 @@
 // How a client gets the lock.
 //
 // The rule: *ask all nodes at once, and hold the lock if a quorum has set the key while validity is left. Otherwise release the key
-// everywhere.* A node that fails counts against the attempt, like one that refuses. Patience.swift has the rule for slow nodes.
+// everywhere.* A node that fails counts against the attempt, like one that refuses. LateReplies.swift has the rule for slow nodes.
 
 /// One try to set the key on all nodes.
 struct Attempt: Sendable {
@@ -45,7 +45,7 @@ struct Attempt: Sendable {
         tally.record(vote, of: node)
     }
 
-    mutating func raiseToken(quorum: Quorum) -> Raise? { fencing?.raise(in: &tally, quorum: quorum) }
+    mutating func raiseToken(quorum: Quorum) -> TokenRaise? { fencing?.raise(in: &tally, quorum: quorum) }
 
-    mutating func offerRaisedToken(to node: Int) -> Raise? { fencing?.offerLate(to: node, in: &tally) }
+    mutating func offerRaisedToken(to node: Int) -> TokenRaise? { fencing?.offerLate(to: node, in: &tally) }
 }

@@ -8,7 +8,7 @@
 // the key and reports that counter. The attempt then offers a token above it to the nodes that have its key: a *raise*.
 
 /// A higher token to offer to nodes that have our key.
-struct Raise: Hashable, Sendable {
+struct TokenRaise: Hashable, Sendable {
     var token: Int64
     /// Counted from 1 in each attempt.
     var round: UInt32
@@ -50,7 +50,7 @@ struct Fencing: Sendable {
 
     /// Raises the token once a quorum has our key, and too few nodes have accepted the token. It does not wait for the other
     /// nodes, so a silent minority costs nothing here either.
-    mutating func raise(in tally: inout Tally, quorum: Quorum) -> Raise? {
+    mutating func raise(in tally: inout Tally, quorum: Quorum) -> TokenRaise? {
         guard mayRaise, !tally.tooLow.isEmpty, quorum.isMet(by: tally.locked) else { return nil }
         raises += 1
         token = max(highestCounter, token) + 1
@@ -58,15 +58,15 @@ struct Fencing: Sendable {
     }
 
     /// Offers the raised token to a node whose answer to the first proposal comes after the raise.
-    func offerLate(to node: Int, in tally: inout Tally) -> Raise? {
+    func offerLate(to node: Int, in tally: inout Tally) -> TokenRaise? {
         guard raises > 0, tally[node].isOurs else { return nil }
         if case .fencingTokenTooLow(let counter) = tally[node], counter >= token { return nil }
         return offer(to: NodeSet(node), in: &tally)
     }
 
-    private func offer(to nodes: NodeSet, in tally: inout Tally) -> Raise {
+    private func offer(to nodes: NodeSet, in tally: inout Tally) -> TokenRaise {
         for node in nodes { tally.record(.pending, of: node) }
-        return Raise(token: token, round: raises, nodes: nodes)
+        return TokenRaise(token: token, round: raises, nodes: nodes)
     }
 }
 

@@ -31,7 +31,7 @@ struct LockMachine: Sendable {
     /// The last attempt. It stays after its decision, because late votes still show which nodes have the key.
     private(set) var attempt = Attempt()
     /// The lease. It has a meaning only if ``hasLease``.
-    private(set) var lease = Hold()
+    private(set) var lease = HeldLease()
     private(set) var release = Release()
 
     init(_ terms: LockTerms) { self.terms = terms }
@@ -58,7 +58,7 @@ extension LockMachine {
     enum AttemptAction: Sendable {
         case wait
         /// Offer a higher fencing token to these nodes.
-        case raise(Raise)
+        case raise(TokenRaise)
         /// The lock is held. Give the caller its lease.
         case grant
         /// No quorum can grant any more. Call ``abortAttempt()``, now or when more votes have shown the reason.
@@ -79,8 +79,8 @@ extension LockMachine {
     func attemptDeadline(_ policy: Policy) -> Instant { terms.attemptEnd(start: attempt.start, policy: policy) }
 
     /// When the attempt stops waiting for late nodes.
-    func patienceEnd(_ policy: Policy) -> Instant {
-        attempt.isOverdue ? attempt.askedAt + policy.patience : .distantFuture
+    func lateReplyDeadline(_ policy: Policy) -> Instant {
+        attempt.isOverdue ? attempt.askedAt + policy.lateReplyTimeout : .distantFuture
     }
 
     /// Notes the nodes that were sent a command which sets the key. They all get the release.
@@ -129,7 +129,7 @@ extension LockMachine {
         guard context.now < attemptDeadline(context.policy), quorum.isConfirmed(attempt.tally) else { return .expired }
         become(.held)
         let validUntil = terms.validUntil(start: attempt.start, policy: context.policy)
-        lease = Hold(terms, start: attempt.start, wonAt: context.now, validUntil: validUntil)
+        lease = HeldLease(terms, start: attempt.start, wonAt: context.now, validUntil: validUntil)
         return .grant
     }
 
@@ -286,7 +286,7 @@ extension LockMachine {
 
     /// Returns the nodes on which to delete the key.
     mutating func beginRelease(at context: borrowing Context) -> NodeSet {
-        release = Release(followsLoss: !isHeld, patienceEnd: context.now + context.policy.patience)
+        release = Release(followsLoss: !isHeld, lateReplyDeadline: context.now + context.policy.lateReplyTimeout)
         become(.releasing)
         return attempt.asked
     }

@@ -74,7 +74,7 @@ struct GrantQuorum: Sendable {
     var recovering = NodeSet()
     /// The nodes that keep their veto even if they fail: all for a job, and for a request those that ``VetoTimeout`` names.
     var required = NodeSet()
-    /// The nodes whose last ``Confirmation`` is so old that a successor may be granting already.
+    /// The nodes whose last ``PrimaryCheck`` is so old that a successor may be granting already.
     var unconfirmed = NodeSet()
 
     /// - Parameter failed: The nodes that have given no vote that counts, and are not waited for.

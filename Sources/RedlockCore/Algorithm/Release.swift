@@ -17,15 +17,15 @@ struct Release: Sendable {
     private(set) var failed = NodeSet()
     /// Of those, the nodes whose answer may still come.
     private var late = NodeSet()
-    private let patienceEnd: Instant
+    private let lateReplyDeadline: Instant
 
-    init(followsLoss: Bool = false, patienceEnd: Instant = .distantFuture) {
+    init(followsLoss: Bool = false, lateReplyDeadline: Instant = .distantFuture) {
         self.followsLoss = followsLoss
-        self.patienceEnd = patienceEnd
+        self.lateReplyDeadline = lateReplyDeadline
     }
 
     /// When the holder stops waiting for late nodes.
-    var deadline: Instant { late.isEmpty ? .distantFuture : patienceEnd }
+    var deadline: Instant { late.isEmpty ? .distantFuture : lateReplyDeadline }
 
     /// A later vote of a node replaces an earlier one.
     mutating func record(_ vote: Vote, from node: Int, wasUnprotected: Bool) {

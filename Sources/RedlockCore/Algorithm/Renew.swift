@@ -56,7 +56,7 @@ extension Rules {
 }
 
 /// A lease: until when it is valid, and when it is renewed.
-struct Hold: Sendable {
+struct HeldLease: Sendable {
     private(set) var ttl = Nanoseconds.zero
     /// When the winning attempt began, and when it was won.
     private(set) var start = Instant.distantPast
@@ -72,7 +72,7 @@ struct Hold: Sendable {
     /// What was asked for meanwhile. These callers share the next renewal.
     private var pending: (ttl: Nanoseconds, callers: [ExtensionID])?
     /// Until when the callers of `extend` wait for late nodes.
-    private var patienceEnd = Instant.distantFuture
+    private var lateReplyDeadline = Instant.distantFuture
     var nextRenewal = Instant.distantFuture
     var extraRenewal = Instant.distantFuture
     var clockGain: ClockGain?
@@ -98,10 +98,10 @@ struct Hold: Sendable {
     /// When the next renewal begins, or the one under way asks its failed nodes again.
     var renewalDeadline: Instant { min(renewal?.retryAt ?? nextRenewal, extraRenewal) }
 
-    var callersDeadline: Instant { renewal?.tally.late.isEmpty == false ? patienceEnd : .distantFuture }
+    var callersDeadline: Instant { renewal?.tally.late.isEmpty == false ? lateReplyDeadline : .distantFuture }
 
     /// Short, so that many tries fit before the end of validity.
-    private var retryPause: Nanoseconds { Rules.retryScale(ttl: ttl) / 20 }
+    private var retryDelay: Nanoseconds { Rules.retryScale(ttl: ttl) / 20 }
 
     /// Whether it is renewed regularly, and has not reached the maximum hold.
     var wantsRenewal: Bool { autoRenew && validUntil < maximumHoldEnd }
@@ -129,13 +129,13 @@ struct Hold: Sendable {
 
     mutating func planRetryOfFailedNodes(at now: Instant) {
         guard let renewal, renewal.tally.failed != renewal.tally.late else { return }
-        let retryAt = min(renewal.retryAt, now + retryPause)
+        let retryAt = min(renewal.retryAt, now + retryDelay)
         self.renewal?.retryAt = retryAt
     }
 
     /// Begins a renewal, or plans it for the end of the one under way.
     mutating func requestRenewal(ttl: Nanoseconds, callers: [ExtensionID], at context: borrowing Context) {
-        if !callers.isEmpty { patienceEnd = context.now + context.policy.patience }
+        if !callers.isEmpty { lateReplyDeadline = context.now + context.policy.lateReplyTimeout }
         let earlier = pending ?? (ttl, [])
         pending = (ttl: max(earlier.ttl, ttl), callers: earlier.callers + callers)
         if renewal == nil { beginPendingRenewal(at: context) }
@@ -180,7 +180,7 @@ struct Hold: Sendable {
     mutating func planRetry(at context: inout Context) {
         isFailing = true
         guard autoRenew else { return }
-        nextRenewal = context.now + retryPause + Nanoseconds(upTo: retryPause, random: context.random())
+        nextRenewal = context.now + retryDelay + Nanoseconds(upTo: retryDelay, random: context.random())
     }
 
     /// Removes the callers from the renewal under way and from the pending one.
@@ -188,7 +188,7 @@ struct Hold: Sendable {
         let callers = (renewal?.callers ?? []) + (pending?.callers ?? [])
         renewal?.callers = []
         pending?.callers = []
-        patienceEnd = .distantFuture
+        lateReplyDeadline = .distantFuture
         return callers
     }
 

@@ -51,7 +51,7 @@ struct LockTerms: Sendable {
     func maximumHoldEnd(from start: Instant) -> Instant { maximumHold.map { start + $0 } ?? .distantFuture }
 }
 
-extension Hold {
+extension HeldLease {
     /// When the lease is lost unless it is renewed. This is ahead of the end of validity, so that the holder can stop in time: by
     /// default by a tenth of the TTL or of a shorter maximum hold, and never by more than half.
     func lossInstant(_ policy: Policy) -> Instant {

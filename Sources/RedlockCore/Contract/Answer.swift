@@ -10,7 +10,7 @@ package enum Answer: Hashable, Sendable {
     /// - `owner`: Whose key it is, if that was asked.
     /// - `ahead`: How many waiters come before this request.
     indirect case refused(
-        Obstacle = .holder, remaining: Nanoseconds? = nil, owner: OwnerID = .anonymous, ahead: Int = 0)
+        Blocker = .holder, remaining: Nanoseconds? = nil, owner: OwnerID = .anonymous, ahead: Int = 0)
     /// The node has no key of ours.
     case missing
     /// A repair found the key missing, and has set it.
@@ -26,9 +26,9 @@ package enum Answer: Hashable, Sendable {
 
     /// A refusal with a time that a server reported, whatever that is.
     package static func refused(
-        _ obstacle: Obstacle = .holder, milliseconds: Int64, owner: OwnerID = .anonymous, ahead: Int = 0
+        _ blocker: Blocker = .holder, milliseconds: Int64, owner: OwnerID = .anonymous, ahead: Int = 0
     ) -> Answer {
-        .refused(obstacle, remaining: Nanoseconds(clampingMilliseconds: milliseconds), owner: owner, ahead: ahead)
+        .refused(blocker, remaining: Nanoseconds(clampingMilliseconds: milliseconds), owner: owner, ahead: ahead)
     }
 
     /// The reading of a clock that a server reported; a failure unless it is between 1970 and 2100.
@@ -49,7 +49,7 @@ package enum Answer: Hashable, Sendable {
 }
 
 /// Why a node refuses a key.
-package enum Obstacle: Hashable, Sendable {
+package enum Blocker: Hashable, Sendable {
     case holder
     /// Of several names, the one at this position is held.
     case name(UInt8)

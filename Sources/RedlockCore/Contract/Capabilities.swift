@@ -50,7 +50,7 @@ package struct Capabilities: Hashable, Sendable {
         case .ask(.clock) where !hasWallClock: reason = "\(store) locks do not depend on a wall clock"
         case .verb(.acquire(let milliseconds, _)):
             reason = problem(with: command.mode, ttl: .milliseconds(milliseconds))
-        case .verb, .write, .ask, .replaceRecord: reason = problem(with: command.mode)
+        case .verb, .write, .ask, .replaceMarker: reason = problem(with: command.mode)
         }
         return reason.map { .failed(.other, $0) }
     }

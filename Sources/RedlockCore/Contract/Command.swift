@@ -5,8 +5,8 @@ package struct Command: Hashable, Sendable {
         /// Store the value under the key, unless that has this version or a higher one. Nil is no expiry. Answer in both cases: `granted`.
         indirect case write(VersionedValue, milliseconds: Int64?)
         case ask(Question)
-        /// Store this text as the ``NodeRecord``, if the node still has the other one. Answers: `granted`, `refused`.
-        indirect case replaceRecord(String, insteadOf: String?)
+        /// Store this text as the ``DataLossMarker``, if the node still has the other one. Answers: `granted`, `refused`.
+        indirect case replaceMarker(String, insteadOf: String?)
     }
 
     /// How a script is sent: as its digest, or as its source to a node that does not know it.
@@ -50,8 +50,8 @@ package struct Command: Hashable, Sendable {
         self.init(.ask(question), key: key, ownerID: OwnerID(number: 0))
     }
 
-    package init(record text: String, insteadOf old: String?) {
-        self.init(.replaceRecord(text, insteadOf: old), key: [], ownerID: OwnerID(number: 0))
+    package init(marker text: String, insteadOf old: String?) {
+        self.init(.replaceMarker(text, insteadOf: old), key: [], ownerID: OwnerID(number: 0))
     }
 
     /// Nil for a command that changes no lock.

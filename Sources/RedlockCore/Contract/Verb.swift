@@ -38,7 +38,7 @@ package enum KeptKey: Hashable, Sendable {
 package enum Question: Hashable, Sendable {
     /// The node's wall clock.
     case clock
-    /// The ``NodeFacts`` of the handshake. To ask for them again on an open connection is a probe.
+    /// The ``ServerInfo`` of the handshake. To ask for them again on an open connection is a probe.
     case identity
     /// The holders of the key, its expiry, its fencing counter and its waiters.
     case key

@@ -16,7 +16,7 @@ struct MinimumHold: Sendable {
     mutating func beginWork() { hasWorked = true }
 
     /// - Parameter length: Nil for a lock without a minimum hold.
-    mutating func beginRelease(of lease: borrowing Hold, length: Nanoseconds?, at context: borrowing Context) {
+    mutating func beginRelease(of lease: borrowing HeldLease, length: Nanoseconds?, at context: borrowing Context) {
         guard let length, hasWorked, lease.start + length > context.now else { return }
         end = lease.start + length
         giveUpAt = min(context.now + lease.ttl, end)

@@ -31,7 +31,7 @@ struct FreePermits: Sendable {
 struct LocalPermits: Sendable {
     /// By the key of the semaphore, and by the index of the request. For look-up only.
     private var inUse: [[UInt8]: Set<UInt16>] = [:]
-    private var ofRequest: [Int: (key: [UInt8], permit: UInt16)] = [:]
+    private var ofSession: [Int: (key: [UInt8], permit: UInt16)] = [:]
     /// A worker that asks again finds this permit free at its first try.
     private var lastReleased: (key: [UInt8], permit: UInt16)?
 
@@ -43,13 +43,13 @@ struct LocalPermits: Sendable {
         let released = lastReleased?.key == key ? lastReleased.take()?.permit : nil
         let permit = unused.first { $0 == released } ?? unused[Int(random % UInt64(unused.count))]
         inUse[key, default: []].insert(permit)
-        ofRequest[index] = (key, permit)
+        ofSession[index] = (key, permit)
         return permit
     }
 
     /// Call it when an attempt has failed, or the request is over.
     mutating func giveBack(_ index: Int) {
-        guard let (key, permit) = ofRequest.removeValue(forKey: index) else { return }
+        guard let (key, permit) = ofSession.removeValue(forKey: index) else { return }
         inUse[key]?.remove(permit)
         if inUse[key]?.isEmpty == true { inUse[key] = nil }
     }

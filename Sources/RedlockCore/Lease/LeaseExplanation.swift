@@ -26,7 +26,7 @@ struct LeaseExplanation: Sendable {
     }
 
     func loss(
-        _ reason: Loss.Reason, of lease: Hold, votes: [Vote]?, confirmedAt: Instant, at context: borrowing Context
+        _ reason: Loss.Reason, of lease: HeldLease, votes: [Vote]?, confirmedAt: Instant, at context: borrowing Context
     ) -> Loss {
         var loss = Loss(
             reason: reason, validUntil: lease.validUntil, votes: votes ?? tally.votes,
@@ -54,7 +54,7 @@ struct LeaseExplanation: Sendable {
     }
 
     /// The votes on commands that were sent at this instant or later; pending if there were none.
-    private func votes(since instant: Instant, of lease: Hold) -> [Vote] {
+    private func votes(since instant: Instant, of lease: HeldLease) -> [Vote] {
         if let renewal = lease.renewal, renewal.start >= instant { return renewal.tally.votes }
         return askedAt >= instant ? tally.votes : tally.votes.map { _ in .pending }
     }

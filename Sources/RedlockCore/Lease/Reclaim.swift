@@ -24,15 +24,15 @@ struct Reclaim {
     private let quarantine: Quarantine
 
     /// Nil unless the node has lost data since it last confirmed the lease's key.
-    init?(on node: Int, for lock: borrowing LockSession, effects: borrowing Effects) {
-        guard let key = lock.keys.key(on: node), effects.nodes.hasLostData(node, since: key.start)
+    init?(on node: Int, for session: borrowing LockSession, effects: borrowing Effects) {
+        guard let key = session.keys.key(on: node), effects.nodes.hasLostData(node, since: key.start)
         else { return nil }
         // If this machine's clock has stood still, only keys that are there can show that the lease has not lapsed.
-        let isCertain = lock.machine.isValid(at: effects.now) && lock.machine.lease.clockGain == nil
+        let isCertain = session.machine.isValid(at: effects.now) && session.machine.lease.clockGain == nil
         let wouldStillExist = key.timeLeft(at: effects.context) != nil
-        let keepsOthersOut = effects.nodes.keepsOut(lock.request.workload, on: node, at: effects.context)
+        let keepsOthersOut = effects.nodes.keepsOut(session.request.workload, on: node, at: effects.context)
         isAllowed = isCertain && wouldStillExist && keepsOthersOut
-        quarantine = effects.nodes.lastQuarantine(of: node, for: lock.request.workload, policy: effects.policy)
+        quarantine = effects.nodes.lastQuarantine(of: node, for: session.request.workload, policy: effects.policy)
     }
 
     /// What to do with the node's vote on a renewal.

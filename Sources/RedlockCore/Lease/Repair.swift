@@ -11,7 +11,7 @@ struct Repairs: Sendable {
     /// How many repairs were sent since the last round.
     private var count = 0
 
-    func deadline(for lease: borrowing Hold) -> Instant {
+    func deadline(for lease: borrowing HeldLease) -> Instant {
         lease.renewal == nil && !lease.isFailing ? next : .distantFuture
     }
 
@@ -21,7 +21,7 @@ struct Repairs: Sendable {
     }
 
     /// Plans a repair as soon as it is known which nodes lack the key, unless one is planned already.
-    mutating func plan(for lease: borrowing Hold, keys: borrowing ConfirmedKeys, at context: inout Context) {
+    mutating func plan(for lease: borrowing HeldLease, keys: borrowing ConfirmedKeys, at context: inout Context) {
         if keys.latest.nodes.count == context.policy.nodeCount {
             next = .distantFuture
         } else if next == .distantFuture, count < Limits.repairsPerRound, keys.tally.isComplete {
@@ -32,7 +32,7 @@ struct Repairs: Sendable {
     }
 
     /// Returns where and for how long to set the key now, and plans the next repair.
-    mutating func takeDue(for lease: Hold, keys: ConfirmedKeys, at context: inout Context) -> (
+    mutating func takeDue(for lease: HeldLease, keys: ConfirmedKeys, at context: inout Context) -> (
         nodes: NodeSet, milliseconds: Int64
     )? {
         guard deadline(for: lease) <= context.now else { return nil }

@@ -15,7 +15,7 @@ struct Backlog: Sendable {
     /// Requests, by when each came.
     private var attempts = DeadlineQueue()
     /// Since attempts began to wait.
-    private var pace = Pace()
+    private var drainRate = DrainRate()
     private var wasLastTurnRenewal = false
     /// Whether an overload was reported since the backlog was last empty.
     private var isReported = false
@@ -39,49 +39,50 @@ struct Backlog: Sendable {
 
     /// Adds an attempt, and returns until when it may wait. Returns nil, and ends the wait of a new request, if the attempts ahead of it
     /// will take longer.
-    mutating func addAttempt(of lock: inout LockSession, nodes: borrowing Nodes, at context: borrowing Context)
+    mutating func addAttempt(of session: inout LockSession, nodes: borrowing Nodes, at context: borrowing Context)
         -> Instant?
     {
         let now = context.now
         let until = max(
-            lock.request.deadline, max(nodes.firstDialsDeadline ?? now, now) + Self.shortestWait(context.policy))
-        pace.advance(to: now, nodeTimeout: context.policy.nodeTimeout)
+            session.request.deadline, max(nodes.firstDialsDeadline ?? now, now) + Self.shortestWait(context.policy))
+        drainRate.advance(to: now, nodeTimeout: context.policy.nodeTimeout)
         // Only a new request joins at the back, so only its wait follows from the length of the queue.
-        let isNewRequest = lock.requestedAt == now
-        if isNewRequest, pace.takesLonger(attempts.count, than: until - now) {
-            lock.request.deadline = min(lock.request.deadline, now)
+        let isNewRequest = session.requestedAt == now
+        if isNewRequest, drainRate.takesLonger(attempts.count, than: until - now) {
+            session.request.deadline = min(session.request.deadline, now)
             return nil
         }
-        attempts.set(Int(lock.id.index), to: lock.requestedAt)
+        attempts.set(Int(session.id.index), to: session.requestedAt)
         return until
     }
 
-    mutating func addRenewal(of lock: borrowing LockSession, policy: Policy) {
-        renewals.set(Int(lock.id.index), to: lock.machine.lease.lossInstant(policy))
+    mutating func addRenewal(of session: borrowing LockSession, policy: Policy) {
+        renewals.set(Int(session.id.index), to: session.machine.lease.lossInstant(policy))
     }
 
     /// Whether a request is here, and has nothing to send any more.
-    func isStale(_ lock: borrowing LockSession) -> Bool {
-        let index = Int(lock.id.index)
-        return hasAttempt(index) ? !lock.machine.isUndecided : hasRenewal(index) && !lock.machine.hasUnsentRenewal
+    func isStale(_ session: borrowing LockSession) -> Bool {
+        let index = Int(session.id.index)
+        return hasAttempt(index) ? !session.machine.isUndecided : hasRenewal(index) && !session.machine.hasUnsentRenewal
     }
 
     mutating func remove(_ index: Int) {
         renewals.set(index, to: .distantFuture)
         attempts.set(index, to: .distantFuture)
-        if attempts.count == 0 { pace = Pace() }
+        if attempts.count == 0 { drainRate = DrainRate() }
         if isEmpty { isReported = false }
     }
 
     /// Takes out what is to be sent next. The backlog must have something that the nodes have capacity for.
-    mutating func admit(_ locks: borrowing LockTable, onlyRenewals: Bool, at context: borrowing Context) -> Admission {
+    mutating func admit(_ table: borrowing SessionTable, onlyRenewals: Bool, at context: borrowing Context) -> Admission
+    {
         let now = context.now
         let timeout = context.policy.nodeTimeout
         if let (due, index) = renewals.first {
-            let lostAt = locks[index].machine.lease.lossInstant(context.policy)
-            let ttl = locks[index].machine.lease.ttl
+            let lostAt = table[index].machine.lease.lossInstant(context.policy)
+            let ttl = table[index].machine.lease.ttl
             // Renewals are urgent after half of their time. So new leases are acquired only while half of the capacity suffices for renewals.
-            let isUrgent = due - now < now - locks[index].keys.latest.start
+            let isUrgent = due - now < now - table[index].keys.latest.start
             if onlyRenewals || attempts.count == 0 || isUrgent || !wasLastTurnRenewal {
                 wasLastTurnRenewal = true
                 // Under overload, the first lease is always about to be lost. If all capacity went to such leases, none would be kept.
@@ -97,8 +98,8 @@ struct Backlog: Sendable {
         }
         guard let index = attempts.first?.index else { preconditionFailure("the backlog is empty") }
         wasLastTurnRenewal = false
-        pace.advance(to: now, nodeTimeout: timeout)
-        pace.countAttempt()
+        drainRate.advance(to: now, nodeTimeout: timeout)
+        drainRate.countAttempt()
         remove(index)
         return .attempt(index)
     }

@@ -37,7 +37,7 @@ struct CommandsInFlight: Sendable {
     var nextTimeout: Instant { timedOut < all.count ? all[timedOut].deadline : .distantFuture }
 
     /// How long a server that is known to be slow may take before it is suspected of hanging. Dials would keep it slow.
-    func usualDelay(_ policy: Policy) -> Nanoseconds { min(lastDelay, policy.patience) * 2 }
+    func usualDelay(_ policy: Policy) -> Nanoseconds { min(lastDelay, policy.lateReplyTimeout) * 2 }
 
     /// When the connection counts as dead.
     func silenceDeadline(_ policy: Policy) -> Instant {
@@ -51,7 +51,7 @@ struct CommandsInFlight: Sendable {
             let isAwaited = all[index].broadcast != nil
             return switch all[index].command.operation {
             case .verb(.release), .write: !isAwaited
-            case .replaceRecord: true
+            case .replaceMarker: true
             default: false
             }
         }

@@ -86,8 +86,8 @@ struct Dialer: Sendable {
     /// Sets ``retryAt`` after the failure of a dial. The pause counts from its start, so that a dial that has hung is repeated at once,
     /// and does not cost a holder its time to reclaim.
     mutating func backOff(from start: Instant, at context: inout Context) {
-        let pause = min(backoff.nextDelay(random: context.random()), context.policy.probeInterval)
-        retryAt = max(start + pause, context.now)
+        let delay = min(backoff.nextDelay(random: context.random()), context.policy.probeInterval)
+        retryAt = max(start + delay, context.now)
     }
 
     /// Sets ``retryAt`` after the end of a connection.

@@ -16,7 +16,7 @@ struct Listener: Sendable {
     private var state = State.idle
     private var dialer: Dialer
     /// Contentions whose subscription is not answered yet, oldest first.
-    private var unanswered = Deque<ContentionID>()
+    private var unanswered = Deque<LocalQueueID>()
     /// When to subscribe again after the node has refused a subscription on this connection; nil if it has not.
     private var deniedUntil: Instant?
     /// Whether a subscription was refused, or a connection has broken or come late, since the node last confirmed a subscription.
@@ -70,7 +70,7 @@ struct Listener: Sendable {
     }
 
     /// Subscribes to the channels of a resource. False if there is no connection, or the node denies subscriptions.
-    mutating func subscribe(to key: ResourceKey, for id: ContentionID, into batch: inout Batch) -> Bool {
+    mutating func subscribe(to key: ResourceKey, for id: LocalQueueID, into batch: inout Batch) -> Bool {
         guard isReady, deniedUntil == nil else { return false }
         let names = key.names
         for (position, name) in names.enumerated() {
@@ -91,7 +91,7 @@ struct Listener: Sendable {
             batch.post(.subscription(unanswered.popFirst(), isConfirmed: true), of: node)
         case .unsubscribed: break
         case .refused(let reason):
-            deniedUntil = batch.now + Limits.deniedSubscriptionPause
+            deniedUntil = batch.now + Limits.deniedSubscriptionDelay
             recordFailure(&batch)
             batch.post(.subscription(unanswered.popFirst(), isConfirmed: false), of: node)
             return reason

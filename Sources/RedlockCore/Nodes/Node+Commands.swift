@@ -26,7 +26,7 @@ extension Node {
 
     /// Whether the node has just lost data.
     func awaitsReclaims(at context: borrowing Context) -> Bool {
-        context.now < trust.memory.changeSeenAt + context.policy.times.reaction
+        context.now < trust.lossTracker.changeSeenAt + context.policy.times.reaction
     }
 
     /// Decides whether a command of a broadcast is sent, queued or refused.

@@ -12,7 +12,7 @@
 /// The two files beside this one work within a state: Node+Commands.swift sends commands and takes their answers, and Node+Checks.swift
 /// checks the server's identity and clock. ``NodeTrust`` is independent of the state, because a quarantine outlives connections.
 struct Node: Sendable {
-    enum Link: Sendable {
+    enum State: Sendable {
         case idle
         /// Commands wait for the first dial of this process.
         case starting(until: Instant)
@@ -31,7 +31,7 @@ struct Node: Sendable {
     }
 
     let index: Int
-    private(set) var link = Link.idle
+    private(set) var state = State.idle
     var dialer: Dialer
 
     /// These two end with the connection. They are not in its payload, because every vote changes them, and Swift would copy the payload.
@@ -55,23 +55,23 @@ struct Node: Sendable {
         listener = Listener(node: index)
     }
 
-    var isConnected: Bool { if case .connected = link { true } else { false } }
+    var isConnected: Bool { if case .connected = state { true } else { false } }
 
-    var connectionID: ConnectionID? { if case .connected(let connection) = link { connection.id } else { nil } }
+    var connectionID: ConnectionID? { if case .connected(let connection) = state { connection.id } else { nil } }
 
-    /// The payload of ``Link/connected(_:)``. It is an error to use it in another state.
+    /// The payload of ``State/connected(_:)``. It is an error to use it in another state.
     var connection: OpenConnection {
         get {
-            guard case .connected(let connection) = link else { preconditionFailure("the node is not connected") }
+            guard case .connected(let connection) = state else { preconditionFailure("the node is not connected") }
             return connection
         }
         set {
             precondition(isConnected, "the node is not connected")
-            link = .connected(newValue)
+            state = .connected(newValue)
         }
     }
 
-    var downtime: Downtime? { if case .disconnected(let downtime) = link { downtime } else { nil } }
+    var downtime: Downtime? { if case .disconnected(let downtime) = state { downtime } else { nil } }
 }
 
 // MARK: - Availability
@@ -80,7 +80,7 @@ extension Node {
     /// What a node can do for a lock, now and soon.
     struct Availability: Equatable, Sendable {
         enum Status: Equatable, Sendable {
-            /// The node answers in time. A vote may still have to wait for a ``Confirmation``.
+            /// The node answers in time. A vote may still have to wait for a ``PrimaryCheck``.
             case ready
             /// Commands wait for the first dial of this process.
             case starting
@@ -119,7 +119,7 @@ extension Node {
                 status: status, expectedBy: end.map { now < $0 ? $0 : .distantFuture } ?? .distantPast,
                 trustedFrom: trustedFrom)
         }
-        switch link {
+        switch state {
         case .idle:
             return result(.down, expectedBy: .distantFuture)
         case .starting(let end):
@@ -131,10 +131,10 @@ extension Node {
         case .connected(let connection):
             let outageStart = connection.unconfirmedSince ?? inFlight.outageStart(context.policy)
             // On a SQL server, commands wait for a confirmation beyond the connect timeout.
-            let confirmationEnd = queued.since + context.policy.connectTimeout < now ? dialer.lateAt : nil
-            let end = outageStart.map { $0 + context.policy.outageWindow } ?? confirmationEnd
+            let primaryCheckEnd = queued.since + context.policy.connectTimeout < now ? dialer.lateAt : nil
+            let end = outageStart.map { $0 + context.policy.outageWindow } ?? primaryCheckEnd
             guard inFlight.isStalled else { return result(.ready, expectedBy: end) }
-            let isSilent = inFlight.silentSince + context.policy.patience <= context.now
+            let isSilent = inFlight.silentSince + context.policy.lateReplyTimeout <= context.now
             return result(isSilent ? .silent : .stalled, expectedBy: end)
         }
     }
@@ -154,8 +154,8 @@ extension Node {
 extension Node {
     /// idle → starting
     mutating func start(_ batch: inout Batch) {
-        guard case .idle = link else { return }
-        link = .starting(until: batch.now + batch.policy.dialTimeout(of: index))
+        guard case .idle = state else { return }
+        state = .starting(until: batch.now + batch.policy.dialTimeout(of: index))
         dialer.dial(&batch)
     }
 
@@ -168,15 +168,15 @@ extension Node {
         case .failure(let error):
             handleFailure(
                 of: dial, reason: error.text, kind: error.kind == .replica ? .turnedAway : .denied, into: &batch)
-        case .success(let facts):
+        case .success(let info):
             dialer.endAll(&batch)
             // Dials end whenever a connection begins or ends, so this one began in the present state.
             let canSelect = !isConnected || batch.policy.stores[index].canSelectAnyDial
-            if isConnected { confirmOrDisconnect(by: dial, facts: facts, into: &batch) }
+            if isConnected { confirmOrDisconnect(by: dial, info: info, into: &batch) }
             // A dial that is not selected is closed below.
             guard canSelect, !isConnected else { break }
-            guard let permission = facts.missingPermission, batch.policy.quarantines else {
-                return select(dial, facts: facts, into: &batch)
+            guard let permission = info.missingPermission, batch.policy.quarantines else {
+                return select(dial, info: info, into: &batch)
             }
             let reason = "this user cannot detect restarts and failovers; add \(permission) to its ACL"
             handleFailure(of: dial, reason: reason, kind: .denied, into: &batch)
@@ -185,19 +185,19 @@ extension Node {
     }
 
     /// starting or disconnected → connected
-    private mutating func select(_ dial: Dial, facts: NodeFacts, into batch: inout Batch) {
+    private mutating func select(_ dial: Dial, info: ServerInfo, into batch: inout Batch) {
         batch.directives.append(.select(node: index, dial.id))
-        link = .connected(OpenConnection(dial, at: batch.now))
+        state = .connected(OpenConnection(dial, at: batch.now))
         connectionDenial.recordAcceptance()
         batch.report(.connected(node: index))
         // The server may have described itself long before its answer arrived.
-        sendOpeningCommands(after: facts, askedAt: dial.startedAt + facts.lookupTime, into: &batch)
+        sendOpeningCommands(after: info, askedAt: dial.startedAt + info.lookupTime, into: &batch)
     }
 
     /// A late dial counts as failed although it stays open, unless the node is known to answer dials late.
     private mutating func handleLate(_ dial: Dial, into batch: inout Batch) {
         guard !dialer.isSlow else {
-            trust.confirmation.recordDial(at: dial.startedAt)
+            trust.primaryCheck.recordDial(at: dial.startedAt)
             return fail(queued.markLate(), with: .timedOut, into: &batch)
         }
         let reason = [dial.error, "connection timed out"].compactMap(\.self).joined(separator: "; ")
@@ -206,13 +206,13 @@ extension Node {
 
     /// starting or disconnected → disconnected. An open connection stays.
     private mutating func handleFailure(of dial: Dial, reason: String, kind: Outage, into batch: inout Batch) {
-        trust.confirmation.recordDial(at: dial.startedAt)
-        guard !isConnected else { return failConfirmation(reason: reason, isDenied: kind == .denied, into: &batch) }
+        trust.primaryCheck.recordDial(at: dial.startedAt)
+        guard !isConnected else { return failPrimaryCheck(reason: reason, isDenied: kind == .denied, into: &batch) }
         fail(queued.removeAll(), with: .unreachable(reason), into: &batch)
         dialer.backOff(from: dial.startedAt, at: &batch.context)
         // A node that was never reached may have been down for long, unless it is starting, or hangs and cannot answer the handshake.
         let isLate = dial.startedAt + batch.policy.dialTimeout(of: index) <= batch.now
-        let isExpected = trust.memory.seen != nil || kind == .notReady || isLate
+        let isExpected = trust.lossTracker.seen != nil || kind == .notReady || isLate
         let end = downtime?.expectedBack ?? dial.startedAt + batch.policy.outageWindow
         becomeDisconnected(reason: reason, kind: kind, expectedBack: isExpected ? end : batch.now, into: &batch)
     }
@@ -246,7 +246,7 @@ extension Node {
         }
         if kind == .denied { connectionDenial.recordDenial(at: batch.now) } else { connectionDenial.forget() }
         let end = kind == .denied ? batch.now : expectedBack
-        link = .disconnected(Downtime(reason: reason, kind: kind, hasFailedDial: !isConnected, expectedBack: end))
+        state = .disconnected(Downtime(reason: reason, kind: kind, hasFailedDial: !isConnected, expectedBack: end))
     }
 
     /// connected → disconnected
@@ -291,7 +291,7 @@ extension Node {
     func deadline(isHolding: Bool, policy: Policy) -> Instant {
         let ofDials = min(dialer.lateAt ?? .distantFuture, dialer.expiry(policy))
         let inAnyState = min(ofDials, min(trust.deadline, outbox.unreplicatedUntil ?? .distantFuture))
-        switch link {
+        switch state {
         case .idle: return .distantFuture
         case .starting, .disconnected: return min(inAnyState, dialer.lateAt ?? dialer.retryAt)
         case .connected:

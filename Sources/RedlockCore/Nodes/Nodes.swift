@@ -17,7 +17,7 @@ struct Nodes: Sendable {
         case subscriptionsLost
         /// Notifications from it cannot be relied on from now on; see ``Listener/isFailing``.
         case listenerFailed
-        case subscription(ContentionID?, isConfirmed: Bool)
+        case subscription(LocalQueueID?, isConfirmed: Bool)
         case received(Channel.Message, ResourceKey)
     }
 
@@ -47,12 +47,14 @@ struct Nodes: Sendable {
         let connection = nodes[node].connectionID
         let before = nodes[node].availability(for: .longestJob, at: batch.context)
         let result = input(&nodes[node], &batch)
-        let hasLinkChanged = nodes[node].connectionID != connection
-        if hasLinkChanged || nodes[node].trust.aliasEnd <= batch.now { nodes.resolveAlias(of: node, into: &batch) }
+        let hasConnectionChanged = nodes[node].connectionID != connection
+        if hasConnectionChanged || nodes[node].trust.aliasEnd <= batch.now {
+            nodes.resolveAlias(of: node, into: &batch)
+        }
         nodes[node].finishInput(availabilityBefore: before, isWanted: isWanted, into: &batch)
-        if hasLinkChanged { listen(node, into: &batch) }
-        if lastLossAt < nodes[node].trust.memory.loss.noticedAt {
-            lastLossAt = nodes[node].trust.memory.loss.noticedAt
+        if hasConnectionChanged { listen(node, into: &batch) }
+        if lastLossAt < nodes[node].trust.lossTracker.loss.noticedAt {
+            lastLossAt = nodes[node].trust.lossTracker.loss.noticedAt
             for other in all { nodes[other].trust.veto.recoveryEnd = lastLossAt + batch.policy.times.recovery }
         }
         return result
@@ -109,7 +111,7 @@ extension Nodes {
 
     /// When an attempt can win again, after reconnects, quarantines and recoveries. It is now if one can, or if no end is expected
     /// by the limit.
-    func interruptionEnd(for workload: Workload, limit: Instant, at context: borrowing Context) -> Instant {
+    func outageEnd(for workload: Workload, limit: Instant, at context: borrowing Context) -> Instant {
         func grantsFrom(_ node: Int) -> Instant {
             nodes[node].availability(for: workload, at: context).grantsFrom(waitingUntil: limit)
         }
@@ -120,7 +122,7 @@ extension Nodes {
         guard !canWin(at: context.now) else { return context.now }
         let changes = all.flatMap {
             [
-                grantsFrom($0), nodes[$0].trust.memory.recoveryEnd(for: workload, policy: context.policy),
+                grantsFrom($0), nodes[$0].trust.lossTracker.recoveryEnd(for: workload, policy: context.policy),
                 nodes[$0].trust.veto.mustGrantUntil,
             ]
         }
@@ -173,7 +175,7 @@ extension Nodes {
     /// When the first dials of this process end at the latest; nil if they have ended.
     var firstDialsDeadline: Instant? {
         all.lazy.compactMap {
-            if case .starting(let end) = nodes[$0].link { end } else { nil }
+            if case .starting(let end) = nodes[$0].state { end } else { nil }
         }.max()
     }
 
@@ -187,11 +189,13 @@ extension Nodes {
 
 extension Nodes {
     /// Whether this client has noticed after this instant that the node may have lost data.
-    func hasLostData(_ node: Int, since instant: Instant) -> Bool { instant < nodes[node].trust.memory.changeSeenAt }
+    func hasLostData(_ node: Int, since instant: Instant) -> Bool {
+        instant < nodes[node].trust.lossTracker.changeSeenAt
+    }
 
     /// Whether the node's quarantine still keeps such requests out, from clients with this one's settings and a fast clock.
     func keepsOut(_ workload: Workload, on node: Int, at context: borrowing Context) -> Bool {
-        let loss = nodes[node].trust.memory.sharedLoss
+        let loss = nodes[node].trust.lossTracker.sharedLoss
         let end = loss.quarantineEnd(for: workload, policy: context.policy)
         return context.now + context.policy.drift(of: end - loss.noticedAt) < end
     }
@@ -202,12 +206,12 @@ extension Nodes {
 
     /// The quarantine after the node's last loss of data. It may be over.
     func lastQuarantine(of node: Int, for workload: Workload, policy: Policy) -> Quarantine {
-        nodes[node].trust.memory.quarantine(for: workload, policy: policy)
+        nodes[node].trust.lossTracker.quarantine(for: workload, policy: policy)
     }
 
     /// The recovery after the node's last loss of data. It may be over.
     func recovery(of node: Int, for workload: Workload, policy: Policy) -> Quarantine {
-        nodes[node].trust.memory.recovery(for: workload, policy: policy)
+        nodes[node].trust.lossTracker.recovery(for: workload, policy: policy)
     }
 
     /// When the last recovery of any node ends.
@@ -220,20 +224,20 @@ extension Nodes {
         guard instant < recoveryEnd(for: workload, policy: policy) else {
             return GrantQuorum(majority: policy.quorum, voters: all)
         }
-        let recovering = all.filter { instant < nodes[$0].trust.memory.recoveryEnd(for: workload, policy: policy) }
+        let recovering = all.filter { instant < nodes[$0].trust.lossTracker.recoveryEnd(for: workload, policy: policy) }
         let required = distinct.filter { workload.isJob || instant < nodes[$0].trust.veto.mustGrantUntil }
         return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering, required: required)
     }
 
-    /// Whether a vote that is sent to the node now would count; see ``Confirmation``.
+    /// Whether a vote that is sent to the node now would count; see ``PrimaryCheck``.
     func isConfirmed(_ node: Int, at context: borrowing Context) -> Bool {
         nodes[node].trust.isConfirmed(at: context.now, policy: context.policy)
     }
 
     /// The nodes whose grants do not count now, because the quarantine of a successor may be over.
     func unconfirmed(at context: borrowing Context) -> NodeSet {
-        context.policy.needingConfirmation.filter {
-            nodes[$0].trust.confirmation.confirmedAt + context.policy.longestAttempt <= context.now
+        context.policy.needingPrimaryCheck.filter {
+            nodes[$0].trust.primaryCheck.confirmedAt + context.policy.longestAttempt <= context.now
         }
     }
 
@@ -268,13 +272,13 @@ extension Nodes {
     func isListening(_ node: Int) -> Bool { nodes[node].listener.isReady }
 
     /// Whether a release is expected to wake this process. A holder has a quorum of nodes, and one notification is enough.
-    func deliverNotifications(_ policy: Policy) -> Bool {
+    func canNotify(_ policy: Policy) -> Bool {
         !policy.quorum.isMetInOneList(by: all.filter { nodes[$0].listener.isFailing })
     }
 
     /// Subscribes to the channels of a resource; false if that is not possible now. If the node has no connection for it, one
     /// is dialled, and ``Event/listening`` follows.
-    mutating func subscribe(to key: ResourceKey, on node: Int, for id: ContentionID, into batch: inout Batch) -> Bool {
+    mutating func subscribe(to key: ResourceKey, on node: Int, for id: LocalQueueID, into batch: inout Batch) -> Bool {
         wantsSubscriptions = true
         listenersCloseAt = .distantFuture
         listen(node, into: &batch)

@@ -1,4 +1,4 @@
-/// The commands that wait for a node's first connection, for a ``Confirmation``, or for the end of a stall. They were never sent, so they
+/// The commands that wait for a node's first connection, for a ``PrimaryCheck``, or for the end of a stall. They were never sent, so they
 /// were never applied.
 ///
 /// Behind a stalled node, a queued command counts as late, so that nobody waits for it who can do without.

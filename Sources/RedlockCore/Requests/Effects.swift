@@ -25,8 +25,8 @@ struct Effects: ~Copyable {
 
     mutating func reportStep(_ step: @autoclosure () -> Report) { batch.reportStep(step()) }
 
-    mutating func reportVotes(_ failures: [NodeFailure], of lock: LockID) {
-        for (node, failure) in failures { reportStep(.vote(lock, node: node, .failed(failure))) }
+    mutating func reportVotes(_ failures: [NodeFailure], of session: SessionID) {
+        for (node, failure) in failures { reportStep(.vote(session, node: node, .failed(failure))) }
     }
 
     mutating func newOwnerID() -> OwnerID { OwnerID(using: &batch.context.generator) }

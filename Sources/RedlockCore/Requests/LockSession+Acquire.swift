@@ -145,9 +145,9 @@ extension LockSession {
         refusal.explainRecovery(
             of: grantQuorum(effects).recovering, in: machine.attempt.tally, for: request.attemptWorkload,
             effects: effects)
-        let interruptedUntil = updateInterruption(effects) ? interruption.end : .distantPast
+        let outageEnd = updateOutageAllowance(effects) ? outageAllowance.end : .distantPast
         let isRetried = refusals.decideRetry(
-            of: machine.attempt, for: request, interruptedUntil: interruptedUntil, marking: &refusal,
+            of: machine.attempt, for: request, outageEnd: outageEnd, marking: &refusal,
             at: effects.context)
         refusal.explainPause(during: machine.attempt, ttl: request.ttl, at: effects.context)
         guard isRetried else {
@@ -198,7 +198,7 @@ extension LockSession {
             attempt.number > 0 ? attempt.tally.votes : Array(repeating: .notAsked, count: policy.nodeCount)
         var refusal = Refusal(reason: reason, attempts: Int(attempt.number), votes: votes)
         if case .permit(_, let count) = request.mode { refusal.permits = count }
-        refusals.obstacles.describe(in: &refusal, quorum: policy.quorum)
+        refusals.blockers.describe(in: &refusal, quorum: policy.quorum)
         return refusal
     }
 }
@@ -228,7 +228,7 @@ extension LockSession {
     mutating func nextAttempt(after refusal: Refusal, polls: Bool, effects: inout Effects) -> Instant {
         if !polls, updateQueuePosition(after: refusal, effects: &effects) { return effects.now }
         return refusals.planNextAttempt(
-            after: machine.attempt, refusal: refusal, polls: polls, interruptedUntil: interruption.end,
+            after: machine.attempt, refusal: refusal, polls: polls, outageEnd: outageAllowance.end,
             at: &effects.context)
     }
 
@@ -246,15 +246,15 @@ extension LockSession {
 
     /// Returns whether the request has time left to wait for the nodes.
     @discardableResult
-    mutating func updateInterruption(_ effects: borrowing Effects) -> Bool {
+    mutating func updateOutageAllowance(_ effects: borrowing Effects) -> Bool {
         let policy = effects.policy
         var allowance = policy.quorumWait
         if effects.nodes.hasHadQuarantine(since: requestedAt, for: request.attemptWorkload, policy: policy) {
             allowance = allowance + policy.times.length(after: .lostData, for: request.attemptWorkload)
         }
-        let limit = interruption.limit(for: request, allowance: allowance, at: effects.context)
-        let end = effects.nodes.interruptionEnd(for: request.attemptWorkload, limit: limit, at: effects.context)
-        interruption.update(&request, until: end, at: effects.context)
+        let limit = outageAllowance.limit(for: request, allowance: allowance, at: effects.context)
+        let end = effects.nodes.outageEnd(for: request.attemptWorkload, limit: limit, at: effects.context)
+        outageAllowance.update(&request, until: end, at: effects.context)
         return effects.now <= limit
     }
 

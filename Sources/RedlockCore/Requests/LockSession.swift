@@ -4,7 +4,7 @@
 /// that is not Redlock itself. These own their state and read the machine, and none can grant or prolong a lease. The three files
 /// beside this one follow the life of a lock: acquire, hold, release.
 struct LockSession: Sendable {
-    let id: LockID
+    let id: SessionID
     let requestedAt: Instant
     var request: AcquireRequest
     var machine: LockMachine
@@ -12,7 +12,7 @@ struct LockSession: Sendable {
     // Waiting
     /// Only Wait.swift changes it.
     var wait = Wait.queued
-    var interruption = Interruption()
+    var outageAllowance = OutageAllowance()
     /// Nil for a request whose first plain SET succeeds on all nodes.
     @Boxed private var storedRefusals: RefusalDetails?
     var lookup = HolderLookup()
@@ -32,7 +32,7 @@ struct LockSession: Sendable {
     /// Set by a shutdown: a lost lease is released when its validity is over.
     private var releasesAtExpiry = false
 
-    init(_ id: LockID, request: AcquireRequest, at now: Instant) {
+    init(_ id: SessionID, request: AcquireRequest, at now: Instant) {
         self.id = id
         self.request = request
         requestedAt = now
@@ -71,7 +71,7 @@ struct LockSession: Sendable {
     func deadline(_ policy: Policy) -> Instant {
         switch machine.state {
         case .idle: wait.end(for: request)
-        case .acquiring: min(machine.attemptDeadline(policy), machine.patienceEnd(policy))
+        case .acquiring: min(machine.attemptDeadline(policy), machine.lateReplyDeadline(policy))
         case .held: min(machine.leaseDeadline(policy), repairs.deadline(for: machine.lease))
         case .lost: releasesAtExpiry ? machine.lease.validUntil : .distantFuture
         case .releasing: minimumHold.keepsKey ? minimumHold.nextTry : machine.release.deadline
@@ -79,7 +79,7 @@ struct LockSession: Sendable {
         }
     }
 
-    /// Does what is due at the ``deadline(_:)``. For an idle machine, ``Requests`` does that.
+    /// Does what is due at the ``deadline(_:)``. For an idle machine, ``Sessions`` does that.
     mutating func handleTimer(effects: inout Effects) -> Outcome? {
         switch machine.state {
         case .acquiring: return failAttempt(machine.attempt.isOverdue ? .unavailable : .expired, effects: &effects)

@@ -1,4 +1,4 @@
-/// The queued readers, or requests for permits, that ask the nodes beside the head of their ``Contention``.
+/// The queued readers, or requests for permits, that ask the nodes beside the head of their ``LocalQueue``.
 ///
 /// If they took turns, a process would get one grant in each round trip. The rule: *a shared request asks at once, unless it is behind a
 /// request of another kind, or one that was refused.* It keeps its place in the queue meanwhile, and waits there if it is refused. So only

@@ -46,7 +46,7 @@ extension LockSession {
     }
 
     /// Lets the wait run on, because the request waits for a holder, and not for the nodes.
-    mutating func endInterruption(at context: borrowing Context) {
-        interruption.update(&request, until: context.now, at: context)
+    mutating func endOutage(at context: borrowing Context) {
+        outageAllowance.update(&request, until: context.now, at: context)
     }
 }

@@ -33,8 +33,10 @@ struct QueueState: Sendable {
         entry.milliseconds = hasEntries ? Int32(clamping: lifetime.millisecondsRoundedUp) : 0
     }
 
-    mutating func reportPosition(of lock: LockID, after refusal: Refusal, effects: inout Effects) {
-        if reportedAhead != refusal.waitersAhead { effects.reportStep(.queued(lock, behind: refusal.waitersAhead + 1)) }
+    mutating func reportPosition(of session: SessionID, after refusal: Refusal, effects: inout Effects) {
+        if reportedAhead != refusal.waitersAhead {
+            effects.reportStep(.queued(session, behind: refusal.waitersAhead + 1))
+        }
         reportedAhead = refusal.waitersAhead
     }
 

@@ -1,11 +1,11 @@
 /// Why an attempt was refused, and what follows from that for the request.
 ///
 /// The votes alone decide that an attempt is lost. What the nodes say beside them decides what the caller is told, and whether another
-/// attempt is of use: ``Obstacles`` tell a holder from split votes.
+/// attempt is of use: ``Blockers`` tell a holder from split votes.
 struct RefusalDetails: Sendable {
     /// Whether a node that refuses says why. After a plain SET it does not.
     private var areExplained = false
-    private(set) var obstacles = Obstacles()
+    private(set) var blockers = Blockers()
     /// How many attempts in a row have found no holder, with this one once it has failed.
     private var splits: UInt8 = 0
     /// The nodes that have notified the request while they were being asked.
@@ -18,13 +18,13 @@ struct RefusalDetails: Sendable {
         var next = RefusalDetails()
         next.areExplained = true
         next.splits = splits
-        next.obstacles.freePermits.held = obstacles.freePermits.held
+        next.blockers.freePermits.held = blockers.freePermits.held
         self = next
     }
 
     /// Records why a node refused. An obstacle that does not fit the mode counts as a holder.
     mutating func record(_ answer: Answer, of node: Int, mode: Mode, at now: Instant) {
-        if areExplained { obstacles.add(answer, of: node, mode: mode, at: now) }
+        if areExplained { blockers.add(answer, of: node, mode: mode, at: now) }
     }
 
     /// Why an attempt is lost; nil while missing votes can still show a holder.
@@ -33,7 +33,7 @@ struct RefusalDetails: Sendable {
         // It is an outage, and not contention, if a quorum is out of reach whatever the others say.
         guard !grants.isOutOfReach(failed: tally.failed) else { return .unavailable }
         let mayShowHolder =
-            areExplained && !obstacles.haveQuorum(quorum) && obstacles.haveQuorum(quorum, with: tally.pending)
+            areExplained && !blockers.haveQuorum(quorum) && blockers.haveQuorum(quorum, with: tally.pending)
         return mayShowHolder ? nil : .heldByAnother
     }
 }
@@ -45,11 +45,11 @@ extension RefusalDetails {
     ///
     /// Split votes are repeated even after the deadline, for the ``Policy/quorumWait`` at most. If they stay split, the refusal becomes `unavailable`.
     mutating func decideRetry(
-        of attempt: Attempt, for request: AcquireRequest, interruptedUntil: Instant, marking refusal: inout Refusal,
+        of attempt: Attempt, for request: AcquireRequest, outageEnd: Instant, marking refusal: inout Refusal,
         at context: borrowing Context
     ) -> Bool {
         let isSplit =
-            refusal.reason == .heldByAnother && !obstacles.areConclusive(attempt.tally, quorum: context.policy.quorum)
+            refusal.reason == .heldByAnother && !blockers.areConclusive(attempt.tally, quorum: context.policy.quorum)
         splits = isSplit ? min(splits + 1, Limits.splitVotes) : 0
         let hasAttempts = request.maximumAttempts.map { attempt.number < $0 } ?? true
         if isSplit, hasAttempts, splits < Limits.splitVotes, context.now < request.deadline + context.policy.quorumWait
@@ -57,7 +57,7 @@ extension RefusalDetails {
             refusal.isSplit = true
             return true
         }
-        if obstacles.haveQuorum(context.policy.quorum) {
+        if blockers.haveQuorum(context.policy.quorum) {
             // A search for a free permit that has only met holders is no outage.
             splits = 0
         } else if isSplit, areExplained {
@@ -65,13 +65,13 @@ extension RefusalDetails {
             refusal.isSplit = true
             refusal.reason = .unavailable
         }
-        let wasInterrupted = refusal.reason != .heldByAnother && attempt.askedAt < interruptedUntil
-        return hasAttempts && (context.now < request.deadline || wasInterrupted)
+        let askedDuringOutage = refusal.reason != .heldByAnother && attempt.askedAt < outageEnd
+        return hasAttempts && (context.now < request.deadline || askedDuringOutage)
     }
 
     /// Returns when to ask again, by the rule in Backoff.swift.
     mutating func planNextAttempt(
-        after attempt: Attempt, refusal: Refusal, polls: Bool, interruptedUntil: Instant, at context: inout Context
+        after attempt: Attempt, refusal: Refusal, polls: Bool, outageEnd: Instant, at context: inout Context
     ) -> Instant {
         let now = context.now
         let random = context.random()
@@ -79,23 +79,23 @@ extension RefusalDetails {
         guard refusal.reason == .heldByAnother else {
             // Many requests may wait for the end of a quarantine, and none gains by asking before.
             let awaitsQuarantine =
-                now < interruptedUntil && attempt.tally.failed.allSatisfy { attempt.tally[$0].isQuarantined }
-            let delay = awaitsQuarantine ? interruptedUntil - now : context.policy.retryDelay(random: random)
+                now < outageEnd && attempt.tally.failed.allSatisfy { attempt.tally[$0].isQuarantined }
+            let delay = awaitsQuarantine ? outageEnd - now : context.policy.retryDelay(random: random)
             return now + min(delay, fallback)
         }
         guard !refusal.isSplit else {
             // This permit has a holder, and another is free. After a pause, that would no longer be known.
-            if obstacles.haveQuorum(context.policy.quorum) { return now }
+            if blockers.haveQuorum(context.policy.quorum) { return now }
             return now
                 + Rules.splitDelay(after: splits, roundTrip: now - attempt.start, atMost: fallback, random: random)
         }
-        let blocking = attempt.tally.refused.subtracting(obstacles.strayKeys(context.policy.quorum))
+        let blocking = attempt.tally.refused.subtracting(blockers.strayKeys(context.policy.quorum))
         guard notified.intersection(blocking).isEmpty else { return now }
         awaited = blocking
         let delay =
             polls || refusal.isForeign
             ? context.policy.retryDelay(random: random) : Rules.fallbackDelay(fallback, random: random)
-        return min(obstacles.firstExpiry, now + delay)
+        return min(blockers.firstExpiry, now + delay)
     }
 
     /// Notes that a node may be free. Returns whether to ask all nodes again.
@@ -115,12 +115,12 @@ extension RefusalDetails {
     /// those that turn out to be held, so that the search ends. Any other outcome starts the search again.
     mutating func permitsToTry(of count: UInt16, after previous: UInt16, quorum: Quorum) -> [UInt16] {
         let isNewSearch = splits == 0
-        let isPreviousHeld = obstacles.haveQuorum(quorum)
+        let isPreviousHeld = blockers.haveQuorum(quorum)
         if isNewSearch {
-            obstacles.freePermits.held = []
+            blockers.freePermits.held = []
         } else if isPreviousHeld {
-            obstacles.freePermits.held.append(previous)
+            blockers.freePermits.held.append(previous)
         }
-        return obstacles.freePermits.best(of: count)
+        return blockers.freePermits.best(of: count)
     }
 }

@@ -32,11 +32,11 @@ struct SharedRefusal: Sendable {
     var isOutage: Bool { refusal.reason != .heldByAnother }
 
     /// - Parameter waiters: What the requests ahead of this one want, as far as they have time left.
-    func answers(_ lock: borrowing LockSession, behind waiters: [Want]) -> Bool {
-        let wanted = lock.want
+    func answers(_ session: borrowing LockSession, behind waiters: [Want]) -> Bool {
+        let wanted = session.want
         if isOutage || waiters.contains(where: { $0.keepsOut(wanted) }) { return true }
         guard refusal.ahead != .holder else { return !want.canShare(with: wanted) }
-        return wanted == want && lock.requestedAt <= askedAt
+        return wanted == want && session.requestedAt <= askedAt
     }
 }
 

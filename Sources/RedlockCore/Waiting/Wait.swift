@@ -19,7 +19,7 @@
 /// A failed attempt ends the request if it has no time or attempts left. In `queued` and `overdue`, a request is refused without an attempt
 /// of its own, by a ``SharedRefusal``, and in `backoff` by a ``HolderLookup``. A cancellation or a shutdown ends every state.
 ///
-/// Only this file changes the state. ``Waiting`` keeps the order of the requests for each resource, and the ``Backlog`` keeps the order of
+/// Only this file changes the state. ``LocalQueues`` keeps the order of the requests for each resource, and the ``Backlog`` keeps the order of
 /// those that wait for capacity.
 enum Wait: Hashable, Sendable {
     /// Other requests of this process are ahead.
@@ -53,61 +53,64 @@ enum Wait: Hashable, Sendable {
 
 // MARK: - In the queue
 
-extension Requests {
+extension Sessions {
     /// arrival → queued, or its turn
     mutating func enqueue(_ index: Int, effects: inout Effects) {
-        let key = ResourceKey(bytes: locks[index].request.key, isList: locks[index].request.mode == .several)
+        let key = ResourceKey(bytes: table[index].request.key, isList: table[index].request.mode == .several)
         // Behind a holder of this process, the request waits for that holder, and not for the nodes.
-        if !isHolder(waiting.head(of: key)) { locks[index].updateInterruption(effects) }
-        guard let count = waiting.join(index, key: key, wanting: locks[index].want, at: effects.now) else { return }
-        effects.reportStep(.queued(locks[index].id, behind: count))
-        guard locks[index].request.deadline > effects.now else { return endWait(of: index, effects: &effects) }
+        if !isHolder(localQueues.head(of: key)) { table[index].updateOutageAllowance(effects) }
+        guard let count = localQueues.join(index, key: key, wanting: table[index].want, at: effects.now) else { return }
+        effects.reportStep(.queued(table[index].id, behind: count))
+        guard table[index].request.deadline > effects.now else { return endWait(of: index, effects: &effects) }
         // Its first attempt must come before the waiters of other processes that arrive later, so it needs an order.
         if effects.policy.hasQueues {
-            locks[index].queue = QueueState()
+            table[index].queue = QueueState()
             effects.nodes.sampleClocks(&effects.batch)
         }
     }
 
-    private func isHolder(_ index: Int?) -> Bool { index.map { locks[$0].machine.hasLease } ?? false }
+    private func isHolder(_ index: Int?) -> Bool { index.map { table[$0].machine.hasLease } ?? false }
 
     /// What is ahead of a request in this process; nil unless it is queued.
     func ahead(of index: Int) -> Refusal.Ahead? {
-        guard waiting.isQueued(index) else { return nil }
-        return isHolder(waiting.head(for: index)) ? .holder : .contender
+        guard localQueues.isQueued(index) else { return nil }
+        return isHolder(localQueues.head(for: index)) ? .holder : .contender
     }
 
     /// The latest outcome for a request's resource; nil if none is known.
     private func sharedRefusal(for index: Int) -> SharedRefusal? {
-        guard let head = waiting.head(for: index), isHolder(head) else { return waiting.latestRefusal(for: index) }
-        return SharedRefusal(behind: locks[head])
+        guard let head = localQueues.head(for: index), isHolder(head) else {
+            return localQueues.latestRefusal(for: index)
+        }
+        return SharedRefusal(behind: table[head])
     }
 
     /// What the head of a request's contention wants, if it waits for the lock and has time left.
     private func waitingHead(for index: Int, at now: Instant) -> [Want] {
-        guard let head = waiting.head(for: index), locks[head].machine.isUndecided, now < locks[head].request.deadline
+        guard let head = localQueues.head(for: index), table[head].machine.isUndecided,
+            now < table[head].request.deadline
         else { return [] }
-        return [locks[head].want]
+        return [table[head].want]
     }
 
     /// queued → refused, or overdue if no answer is known that is true for this request
     private mutating func endWait(of index: Int, effects: inout Effects) {
         let shared = sharedRefusal(for: index)
-        if let shared, shared.answers(locks[index], behind: waitingHead(for: index, at: effects.now)) {
+        if let shared, shared.answers(table[index], behind: waitingHead(for: index, at: effects.now)) {
             return refuseQueued(index, with: shared, effects: &effects)
         }
-        locks[index].wait = .overdue
-        waiting[hasOverdueWith: index] = true
+        table[index].wait = .overdue
+        localQueues[hasOverdueWith: index] = true
         hurryHead(of: index, at: effects.context)
     }
 
     /// Hurries the head of a contention while a request is overdue, because that request depends on the head's next outcome.
     private mutating func hurryHead(of index: Int, at context: borrowing Context) {
-        guard waiting[hasOverdueWith: index], let head = waiting.head(for: index) else { return }
-        switch locks[head].wait {
-        case .capacity: locks[head].wait.shorten(to: context.now + Backlog.shortestWait(context.policy))
+        guard localQueues[hasOverdueWith: index], let head = localQueues.head(for: index) else { return }
+        switch table[head].wait {
+        case .capacity: table[head].wait.shorten(to: context.now + Backlog.shortestWait(context.policy))
         // Without a refusal, the backoff follows split votes, and must not be cut short.
-        case .backoff where waiting.latestRefusal(for: index) != nil: locks[head].wait.shorten(to: context.now)
+        case .backoff where localQueues.latestRefusal(for: index) != nil: table[head].wait.shorten(to: context.now)
         default: break
         }
     }
@@ -117,43 +120,43 @@ extension Requests {
     /// If the head has been granted or goes on waiting, its next outcome may be far off. So no request stays overdue then: one that gets no
     /// answer can share the lock with all that are ahead, and makes its last attempt beside them.
     private mutating func answerOverdue(after index: Int, effects: inout Effects) {
-        guard exchange(&waiting[hasOverdueWith: index], with: false),
+        guard exchange(&localQueues[hasOverdueWith: index], with: false),
             let shared = sharedRefusal(for: index)
         else { return }
-        let isLastChance = !waiting.isQueued(index) && locks[index].machine.state != .ended
+        let isLastChance = !localQueues.isQueued(index) && table[index].machine.state != .ended
         var waiters = waitingHead(for: index, at: effects.now)
-        for other in waiting.queue(of: index) where other != index && !waiting.isCompanion(other) {
-            if effects.now < locks[other].request.deadline {
-                if !waiters.contains(locks[other].want) { waiters.append(locks[other].want) }
-            } else if shared.answers(locks[other], behind: waiters) {
+        for other in localQueues.waiters(with: index) where other != index && !localQueues.isCompanion(other) {
+            if effects.now < table[other].request.deadline {
+                if !waiters.contains(table[other].want) { waiters.append(table[other].want) }
+            } else if shared.answers(table[other], behind: waiters) {
                 refuseQueued(other, with: shared, effects: &effects)
             } else if !isLastChance {
-                waiting[hasOverdueWith: index] = true
-            } else if !waiting.admitLastAttempt(of: other) {
+                localQueues[hasOverdueWith: index] = true
+            } else if !localQueues.admitLastAttempt(of: other) {
                 refuseQueued(other, with: shared, effects: &effects)
             }
         }
     }
 
     private mutating func refuseQueued(_ index: Int, with shared: SharedRefusal, effects: inout Effects) {
-        locks[index].refuse(shared.refusal, effects: &effects)
-        waiting.leave(index)
+        table[index].refuse(shared.refusal, effects: &effects)
+        localQueues.leave(index)
     }
 }
 
 // MARK: - Attempts
 
-extension Requests {
-    /// Gives their turns to the requests that ``Waiting`` has chosen.
+extension Sessions {
+    /// Gives their turns to the requests that ``LocalQueues`` has chosen.
     ///
     /// A turn can lead to further turns, as when an attempt fails at once. They join this loop. Only `applyChanges` may call it, or the
     /// stack would grow with the length of the queue.
     mutating func takeTurns(effects: inout Effects) {
-        while let (index, turn) = waiting.nextTurn() {
+        while let (index, turn) = localQueues.nextTurn() {
             switch turn {
-            case .pause(let end) where effects.now < locks[index].request.deadline:
+            case .backOff(let end) where effects.now < table[index].request.deadline:
                 backOff(index, until: end, at: effects.now)
-            case .tryNow, .pause: tryNow(index, effects: &effects)
+            case .tryNow, .backOff: tryNow(index, effects: &effects)
             }
         }
     }
@@ -163,36 +166,36 @@ extension Requests {
         guard backlog.mustWait(effects.nodes, at: effects.context) else {
             return beginAttempt(index, effects: &effects)
         }
-        guard let end = backlog.addAttempt(of: &locks[index], nodes: effects.nodes, at: effects.context) else {
+        guard let end = backlog.addAttempt(of: &table[index], nodes: effects.nodes, at: effects.context) else {
             return failWithoutCapacity(index, effects: &effects)
         }
-        locks[index].wait = .capacity(until: end)
+        table[index].wait = .capacity(until: end)
         hurryHead(of: index, at: effects.context)
     }
 
     /// capacity → votes
     mutating func beginAttempt(_ index: Int, effects: inout Effects) {
         precondition(!effects.batch.isShuttingDown, "cannot begin an attempt during shutdown")
-        locks[index].wait = .votes
-        let token = counters.propose(for: locks[index].request, at: effects.now)
+        table[index].wait = .votes
+        let token = counters.propose(for: table[index].request, at: effects.now)
         // A plain SET until there is contention, because it costs a node least.
         let isContended =
-            locks[index].machine.attempt.number > 0 || locks[index].request.mode != .exclusive
-            || locks[index].queue != nil || waiting.isListening(for: index)
+            table[index].machine.attempt.number > 0 || table[index].request.mode != .exclusive
+            || table[index].queue != nil || localQueues.isListening(for: index)
         if isContended {
-            locks[index].prepareContendedAttempt(
+            table[index].prepareContendedAttempt(
                 waits: joinsQueues(index, effects: effects), permits: &permits, effects: &effects)
         }
         let unfenced: Verb.Acquisition = isContended ? .contended : .plain
         let acquisition: Verb.Acquisition = token.map { .fenced(proposedToken: $0) } ?? unfenced
-        followUp(locks[index].acquire(acquisition, effects: &effects), of: index, effects: &effects)
+        followUp(table[index].acquire(acquisition, effects: &effects), of: index, effects: &effects)
     }
 
     /// capacity → refused, backoff or queued, as after an attempt that all nodes have failed
     private mutating func failWithoutCapacity(_ index: Int, effects: inout Effects) {
         backlog.reportOverload(&effects.batch)
         backlog.remove(index)
-        followUp(locks[index].failWithoutCapacity(effects: &effects), of: index, effects: &effects)
+        followUp(table[index].failWithoutCapacity(effects: &effects), of: index, effects: &effects)
     }
 
     /// votes → granted, refused, backoff or queued. The outcome also answers the overdue requests for the resource.
@@ -202,17 +205,17 @@ extension Requests {
         case .granted: recordGrant(to: index, effects: &effects)
         case .refused(let refusal):
             // A companion leaves at once, because a grant to the head would admit it again.
-            if recordRefusal(refusal, of: index, effects: &effects) { waiting.leave(index) }
+            if recordRefusal(refusal, of: index, effects: &effects) { localQueues.leave(index) }
         case .retry(let refusal):
             permits.giveBack(index)
             // This comes first, because it gives a lone request the contention that keeps the refusal.
             if refusal.reason == .heldByAnother,
-                locks[index].request.deadline > effects.now + Limits.shortestWatchedWait
+                table[index].request.deadline > effects.now + Limits.shortestWatchedWait
             {
-                waiting.listen(for: index, effects: &effects)
+                localQueues.listen(for: index, effects: &effects)
             }
             if recordRefusal(refusal, of: index, effects: &effects) {
-                locks[index].wait = .queued
+                table[index].wait = .queued
             } else {
                 planRetry(of: index, after: refusal, effects: &effects)
             }
@@ -222,13 +225,13 @@ extension Requests {
     private mutating func recordGrant(to index: Int, effects: inout Effects) {
         // Renewals are staggered only if there are more leases than the smallest in-flight limit can renew at once.
         let groupSize = effects.policy.inFlightLimit.lowerBound
-        if locks.heldCount >= groupSize {
-            Backlog.staggerFirstRenewal(of: &locks[index].machine, group: index / groupSize)
+        if table.heldCount >= groupSize {
+            Backlog.staggerFirstRenewal(of: &table[index].machine, group: index / groupSize)
         }
-        waiting.recordGrant(index, at: effects.now)
-        if !waiting.isQueued(index) { answerOverdue(after: index, effects: &effects) }
+        localQueues.recordGrant(index, at: effects.now)
+        if !localQueues.isQueued(index) { answerOverdue(after: index, effects: &effects) }
         // A shared holder leaves, so that the next request may ask.
-        if locks[index].request.mode.hasSharedHolders { waiting.leave(index) }
+        if table[index].request.mode.hasSharedHolders { localQueues.leave(index) }
     }
 
     /// Split votes answer no other request, until they count as an outage.
@@ -237,10 +240,11 @@ extension Requests {
     @discardableResult
     private mutating func recordRefusal(_ refusal: Refusal, of index: Int, effects: inout Effects) -> Bool {
         guard !refusal.isSplit || refusal.reason != .heldByAnother else {
-            waiting.recordSplit(index)
+            localQueues.recordSplit(index)
             return false
         }
-        let wasCompanion = waiting.recordRefusal(index, refusal: refusal, askedAt: locks[index].machine.attempt.askedAt)
+        let wasCompanion = localQueues.recordRefusal(
+            index, refusal: refusal, askedAt: table[index].machine.attempt.askedAt)
         answerOverdue(after: index, effects: &effects)
         return wasCompanion
     }
@@ -248,12 +252,12 @@ extension Requests {
     /// votes → backoff
     private mutating func planRetry(of index: Int, after refusal: Refusal, effects: inout Effects) {
         let polls = mustPoll(index, effects: effects)
-        let next = locks[index].nextAttempt(after: refusal, polls: polls, effects: &effects)
+        let next = table[index].nextAttempt(after: refusal, polls: polls, effects: &effects)
         backOff(index, until: next, at: effects.now)
-        let retryAt = locks[index].deadline(effects.policy)
-        let waited = effects.now - locks[index].requestedAt
-        effects.reportStep(.refused(locks[index].id, refusal, retryAt: retryAt, waited: waited))
-        if locks[index].request.deadline == .distantFuture { effects.report(.stillWaiting(locks[index].id, refusal)) }
+        let retryAt = table[index].deadline(effects.policy)
+        let waited = effects.now - table[index].requestedAt
+        effects.reportStep(.refused(table[index].id, refusal, retryAt: retryAt, waited: waited))
+        if table[index].request.deadline == .distantFuture { effects.report(.stillWaiting(table[index].id, refusal)) }
         // An attempt in an outage may fail at once. The timer begins it, so that the stack does not grow.
         if refusal.reason == .heldByAnother, next <= effects.now { tryNow(index, effects: &effects) }
     }
@@ -263,31 +267,31 @@ extension Requests {
     /// The nodes keep a free lock for the first waiter, so one that polls would leave it idle. Such a request takes a place only behind
     /// shared holders. They can overlap forever, unless a waiter holds the new ones back.
     private func joinsQueues(_ index: Int, effects: borrowing Effects) -> Bool {
-        guard !waiting.isCompanion(index) else { return false }
-        return !mustPoll(index, effects: effects) || locks[index].refusals.obstacles.hasSharedHolders
+        guard !localQueues.isCompanion(index) else { return false }
+        return !mustPoll(index, effects: effects) || table[index].refusals.blockers.hasSharedHolders
     }
 
     /// Whether a request polls at the retry delay, because no notification would tell it of its turn.
     private func mustPoll(_ index: Int, effects: borrowing Effects) -> Bool {
         effects.policy.hasQueues
-            && !(waiting.canListen(for: index) && effects.nodes.deliverNotifications(effects.policy))
+            && !(localQueues.canListen(for: index) && effects.nodes.canNotify(effects.policy))
     }
 
     /// A last attempt is made at the deadline, and not skipped. Only split votes lead to attempts after it.
     private mutating func backOff(_ index: Int, until end: Instant, at now: Instant) {
-        let deadline = locks[index].request.deadline
-        locks[index].wait = .backoff(until: now < deadline ? min(end, deadline) : end)
+        let deadline = table[index].request.deadline
+        table[index].wait = .backoff(until: now < deadline ? min(end, deadline) : end)
     }
 }
 
 // MARK: - What ends a wait
 
-extension Requests {
+extension Sessions {
     /// Call it at the ``Wait/end(for:)``.
     mutating func handleEndOfWait(of index: Int, effects: inout Effects) {
-        switch locks[index].wait {
+        switch table[index].wait {
         case .queued:
-            if locks[index].interruption.hasOccurred { waiting.forgetOutage(aheadOf: index) }
+            if table[index].outageAllowance.hasOccurred { localQueues.forgetOutage(aheadOf: index) }
             endWait(of: index, effects: &effects)
         case .capacity: failWithoutCapacity(index, effects: &effects)
         case .backoff: tryNow(index, effects: &effects)
@@ -297,7 +301,7 @@ extension Requests {
 
     /// Ends a backoff early, because the node may be free.
     mutating func notify(_ index: Int, by node: Int, isTurn: Bool = false, effects: inout Effects) {
-        guard locks[index].receiveNotification(from: node, isTurn: isTurn), case .backoff = locks[index].wait else {
+        guard table[index].receiveNotification(from: node, isTurn: isTurn), case .backoff = table[index].wait else {
             return
         }
         tryNow(index, effects: &effects)
@@ -305,22 +309,22 @@ extension Requests {
 
     /// Shortens the backoff of the waiters that have to poll from now on. Their next attempt takes them out of the nodes' wait queues.
     mutating func beginPolling(effects: inout Effects) {
-        for head in waiting.listeningHeads where mustPoll(head, effects: effects) {
-            guard case .backoff = locks[head].wait else { continue }
-            locks[head].wait.shorten(to: effects.now + effects.policy.retryDelay(random: effects.context.random()))
+        for head in localQueues.listeningHeads where mustPoll(head, effects: effects) {
+            guard case .backoff = table[head].wait else { continue }
+            table[head].wait.shorten(to: effects.now + effects.policy.retryDelay(random: effects.context.random()))
         }
     }
 
-    /// Moves the deadlines of requests by their ``Interruption``. Call it when the availability of a node has changed.
-    mutating func updateInterruptions(_ effects: borrowing Effects) {
-        for index in locks.used where locks[index].machine.isUndecided && ahead(of: index) != .holder {
-            let before = locks[index].request.deadline
-            locks[index].updateInterruption(effects)
-            let deadline = locks[index].request.deadline
-            switch locks[index].wait {
-            case .overdue: locks[index].wait = .queued
+    /// Moves the deadlines of requests by their ``OutageAllowance``. Call it when the availability of a node has changed.
+    mutating func updateOutageAllowances(_ effects: borrowing Effects) {
+        for index in table.used where table[index].machine.isUndecided && ahead(of: index) != .holder {
+            let before = table[index].request.deadline
+            table[index].updateOutageAllowance(effects)
+            let deadline = table[index].request.deadline
+            switch table[index].wait {
+            case .overdue: table[index].wait = .queued
             // A pause after split votes may outlast the deadline, so only a deadline that has moved back shortens it.
-            case .backoff where deadline < before: locks[index].wait.shorten(to: deadline)
+            case .backoff where deadline < before: table[index].wait.shorten(to: deadline)
             default: break
             }
         }
@@ -328,12 +332,12 @@ extension Requests {
 
     /// Acts on a ``HolderLookup`` that has found a holder, also for the requests that are queued behind this one.
     mutating func waitForHolder(_ index: Int, refusal: Refusal, effects: inout Effects) {
-        for waiter in [index] + waiting.queue(of: index) { locks[waiter].endInterruption(at: effects.context) }
-        let deadline = locks[index].request.deadline
+        for waiter in [index] + localQueues.waiters(with: index) { table[waiter].endOutage(at: effects.context) }
+        let deadline = table[index].request.deadline
         if deadline <= effects.now {
-            locks[index].refuse(refusal, effects: &effects)
+            table[index].refuse(refusal, effects: &effects)
         } else {
-            locks[index].wait.shorten(to: deadline)
+            table[index].wait.shorten(to: deadline)
         }
         recordRefusal(refusal, of: index, effects: &effects)
     }

@@ -38,12 +38,12 @@ extension Script {
         end
         """
 
-    /// Replaces the ``NodeRecord`` if it is the expected one.
+    /// Replaces the ``DataLossMarker`` if it is the expected one.
     ///
     /// - KEYS: the record.
     /// - ARGV: the new text; the expected text, unless none is expected.
     /// - Returns 1 if it was replaced, and 0 if not.
-    package static let replaceRecord = Script(
+    package static let replaceMarker = Script(
         """
         \(keyHelpers)
         checkMemory(KEYS[1])

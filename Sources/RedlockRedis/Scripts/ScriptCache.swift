@@ -26,7 +26,7 @@ struct ScriptCache {
         return command.isRelease ? .release : .acquire
     }
 
-    mutating func observe(_ event: LinkEvent, of node: Int) {
+    mutating func observe(_ event: ConnectionEvent, of node: Int) {
         if case .answers(let answers) = event, answers.contains(where: { $0.errorKind == .unknownScript }) {
             forget(node)
         }

@@ -18,7 +18,7 @@ final class ClusterLookup: Lookup {
     private var urlQuery: Query?
     private var queries: [Query] = []
     private var unanswered = 0
-    private var firstFailure: LinkFailure?
+    private var firstFailure: ConnectionFailure?
     private var finish: Completion?
 
     init(of keys: KeySpace, at address: NodeAddress, known: KnownServers) {
@@ -60,7 +60,7 @@ final class ClusterLookup: Lookup {
         unanswered += 1
         query.start { [self] replies in
             unanswered -= 1
-            do throws(LinkFailure) {
+            do throws(ConnectionFailure) {
                 let map = try SlotMap(try replies.get()[0], from: member.endpoint)
                 if isOfURL { known.informant = member.endpoint }
                 try use(map, from: member)
@@ -72,9 +72,10 @@ final class ClusterLookup: Lookup {
         return query
     }
 
-    private func use(_ map: SlotMap, from member: NodeAddress) throws(LinkFailure) {
+    private func use(_ map: SlotMap, from member: NodeAddress) throws(ConnectionFailure) {
         guard let owner = map.owner(of: keys.slot) else {
-            throw LinkFailure("\(member) reports that no member serves the hash slot \(keys.slot)", kind: .notReady)
+            throw ConnectionFailure(
+                "\(member) reports that no member serves the hash slot \(keys.slot)", kind: .notReady)
         }
         known.members = map.members
         known.replicas = map.replicas(of: keys.slot)

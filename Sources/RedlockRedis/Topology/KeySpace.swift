@@ -3,7 +3,7 @@ internal import RedlockIO
 
 /// Which keys a client uses on a Redis node.
 ///
-/// A cluster runs a script only if its keys are in one hash slot, and the ``NodeRecord`` speaks only for the server that has it. The
+/// A cluster runs a script only if its keys are in one hash slot, and the ``DataLossMarker`` speaks only for the server that has it. The
 /// rule: *on a cluster, all keys of a partition begin with one hash tag.* So they are on one shard, and that shard is the node.
 package struct KeySpace: Hashable, Sendable {
     package let prefix: [UInt8]
@@ -30,13 +30,13 @@ package struct KeySpace: Hashable, Sendable {
         return keys
     }
 
-    package var record: [UInt8] { tag + prefix + NodeRecord.name.utf8 }
-    package var slot: Int { HashSlot.of(record) }
+    package var marker: [UInt8] { tag + prefix + DataLossMarker.name.utf8 }
+    package var slot: Int { HashSlot.of(marker) }
 
     /// The key of the low-water mark of the fencing counters. If all keys have one hash tag, it has that tag too, because a proxy that looks
     /// like a single server may shard its keys.
     package var lowWaterMark: [UInt8] {
-        let ownTag = HashSlot.tag(of: record).map { [UInt8]("{".utf8) + $0 + "}".utf8 }
+        let ownTag = HashSlot.tag(of: marker).map { [UInt8]("{".utf8) + $0 + "}".utf8 }
         return (ownTag ?? []) + Command.lowWaterMarkKey.utf8
     }
 

@@ -52,7 +52,7 @@ final class KnownServers {
 
 /// One search for the primary of a node. Its owner sets the time limit, by closing it.
 protocol Lookup: AnyObject {
-    typealias Completion = (Result<Servers, LinkFailure>) -> Void
+    typealias Completion = (Result<Servers, ConnectionFailure>) -> Void
 
     /// Calls the completion once, unless the lookup is closed first. It may do so before it returns.
     func start(_ finish: @escaping Completion)

@@ -16,7 +16,7 @@ enum PartitionCheck {
     enum Verdict: Equatable {
         case same
         case other(reason: String)
-        case unknown(LinkFailure)
+        case unknown(ConnectionFailure)
     }
 
     /// - Parameter isReadOnly: Whether the client stores no number.
@@ -25,7 +25,7 @@ enum PartitionCheck {
         return (isReadOnly ? [] : [store]) + [["GET"].words + [keys.partitionCount]]
     }
 
-    static func verdict(_ replies: Result<[Reply], LinkFailure>, keys: KeySpace) -> Verdict {
+    static func verdict(_ replies: Result<[Reply], ConnectionFailure>, keys: KeySpace) -> Verdict {
         let all: [Reply]
         do { all = try replies.get() } catch { return .unknown(error) }
         switch all.last {
@@ -40,7 +40,7 @@ enum PartitionCheck {
         default:
             let error = all.lazy.compactMap { if case .error(let text) = $0 { text } else { nil } }.first
             return .unknown(
-                LinkFailure(
+                ConnectionFailure(
                     "key \(Partition.countKey): \(error ?? "not a number")",
                     kind: all.contains(where: \.isDenial) ? .denied : .notReady))
         }

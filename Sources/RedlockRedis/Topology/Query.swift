@@ -3,7 +3,7 @@ internal import RedlockIO
 
 /// Asks one server a few questions on a connection of its own. Its owner sets the time limit, by closing it.
 final class Query {
-    typealias Completion = (Result<[Reply], LinkFailure>) -> Void
+    typealias Completion = (Result<[Reply], ConnectionFailure>) -> Void
 
     /// The replies to the commands that sign in, and then to the questions.
     private var replies: [Reply] = []
@@ -47,7 +47,7 @@ final class Query {
             let hint =
                 socket.wasOpen && replies.isEmpty && address.tls == nil && !connectors.hasWorked
                 ? "; if the server expects TLS, begin the URL with rediss" : ""
-            answer(.failure(LinkFailure("\(address.endpoint): \(reason)\(hint)", kind: kind)))
+            answer(.failure(ConnectionFailure("\(address.endpoint): \(reason)\(hint)", kind: kind)))
         }
     }
 
@@ -79,7 +79,7 @@ final class Query {
 }
 
 /// Why a link does not open.
-struct LinkFailure: Error, Equatable {
+struct ConnectionFailure: Error, Equatable {
     let reason: String
     let kind: Outage
 

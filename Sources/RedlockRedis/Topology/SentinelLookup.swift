@@ -17,7 +17,7 @@ final class SentinelLookup: Lookup {
     /// One for each Sentinel, until the lookup ends.
     private var queries: [(sentinel: Int, Query)] = []
     private var named: [Servers] = []
-    private var failures: [LinkFailure] = []
+    private var failures: [ConnectionFailure] = []
     private var finish: Completion?
     private var startedAt: Int64 = 0
 
@@ -49,14 +49,14 @@ final class SentinelLookup: Lookup {
         for (index, query) in exchange(&queries, with: []) { known.sentinel(at: index).putBack(query) }
     }
 
-    private func end(with result: Result<Servers, LinkFailure>) {
+    private func end(with result: Result<Servers, ConnectionFailure>) {
         let finish = finish
         close()
         finish?(result)
     }
 
-    private func record(_ replies: Result<[Reply], LinkFailure>, of sentinel: NodeAddress.Endpoint) {
-        do throws(LinkFailure) {
+    private func record(_ replies: Result<[Reply], ConnectionFailure>, of sentinel: NodeAddress.Endpoint) {
+        do throws(ConnectionFailure) {
             named.append(try servers(in: try replies.get(), of: sentinel))
         } catch {
             failures.append(error)
@@ -75,18 +75,18 @@ final class SentinelLookup: Lookup {
             // A minority that denies this client does not keep it out.
             let isDenied = failures.count { $0.kind == .denied } > all - needed
             let kind = isDenied ? .denied : failures.first { $0.kind != .denied }?.kind ?? .notReady
-            end(with: .failure(LinkFailure(reason, kind: kind)))
+            end(with: .failure(ConnectionFailure(reason, kind: kind)))
         }
     }
 
-    private func servers(in replies: [Reply], of sentinel: NodeAddress.Endpoint) throws(LinkFailure) -> Servers {
+    private func servers(in replies: [Reply], of sentinel: NodeAddress.Endpoint) throws(ConnectionFailure) -> Servers {
         let primary = try primary(in: replies[0], of: sentinel)
         guard let reached = Self.usableSentinels(in: replies[1]), case .list(let fields) = replies[2],
-            let others = NodeFactsReader.setting("num-other-sentinels", words: fields).flatMap({ UInt16($0) }),
-            let replicas = NodeFactsReader.setting("num-slaves", words: fields).flatMap({ UInt16($0) })
+            let others = ServerInfoReader.setting("num-other-sentinels", words: fields).flatMap({ UInt16($0) }),
+            let replicas = ServerInfoReader.setting("num-slaves", words: fields).flatMap({ UInt16($0) })
         else {
             let advice = "add +sentinel|ckquorum +sentinel|master to the Sentinel user's ACL"
-            throw LinkFailure(
+            throw ConnectionFailure(
                 "\(sentinel): cannot check its connectivity to the other Sentinels; \(advice)", kind: .denied)
         }
         var servers = Servers(primary: address.server(primary), informant: address.sentinel(sentinel))
@@ -103,7 +103,8 @@ final class SentinelLookup: Lookup {
         }
     }
 
-    private func primary(in reply: Reply, of sentinel: NodeAddress.Endpoint) throws(LinkFailure) -> NodeAddress.Endpoint
+    private func primary(in reply: Reply, of sentinel: NodeAddress.Endpoint) throws(ConnectionFailure)
+        -> NodeAddress.Endpoint
     {
         if case .list(let words) = reply, words.count == 2, case .text(let host) = words[0],
             case .text(let port) = words[1], let primary = NodeAddress.Endpoint(host: host, port: port, from: sentinel)
@@ -113,7 +114,7 @@ final class SentinelLookup: Lookup {
         // An operator tells a new Sentinel about the primary after it has started.
         guard reply != .null else {
             let reason = "this Sentinel does not monitor a primary named '\(name.printable)'"
-            throw LinkFailure("\(sentinel): \(reason)", kind: .notReady)
+            throw ConnectionFailure("\(sentinel): \(reason)", kind: .notReady)
         }
         let reason =
             switch reply {
@@ -124,7 +125,7 @@ final class SentinelLookup: Lookup {
             case .error(let text): text
             default: "the reply is not an address"
             }
-        throw LinkFailure("\(sentinel): \(reason)", kind: reply.turnsAway ? .turnedAway : .denied)
+        throw ConnectionFailure("\(sentinel): \(reason)", kind: reply.turnsAway ? .turnedAway : .denied)
     }
 
     /// The message is `NAME OLD-HOST OLD-PORT NEW-HOST NEW-PORT`.

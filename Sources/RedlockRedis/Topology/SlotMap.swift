@@ -17,12 +17,12 @@ struct SlotMap {
     private(set) var members: [Member] = []
 
     /// - Parameter sender: The member that was asked.
-    init(_ reply: Reply, from sender: NodeAddress.Endpoint) throws(LinkFailure) {
+    init(_ reply: Reply, from sender: NodeAddress.Endpoint) throws(ConnectionFailure) {
         if case .error(let text) = reply {
-            throw LinkFailure("\(sender): CLUSTER SLOTS: \(text)", kind: reply.isDenial ? .denied : .turnedAway)
+            throw ConnectionFailure("\(sender): CLUSTER SLOTS: \(text)", kind: reply.isDenial ? .denied : .turnedAway)
         }
         guard case .list(let entries) = reply else {
-            throw LinkFailure("\(sender): the reply to CLUSTER SLOTS is not a list", kind: .turnedAway)
+            throw ConnectionFailure("\(sender): the reply to CLUSTER SLOTS is not a list", kind: .turnedAway)
         }
         var all = Set<Member>()
         for entry in entries {
@@ -61,7 +61,7 @@ extension SlotMap.Member {
         guard let endpoint = NodeAddress.Endpoint(host: host, port: String(port), from: sender) else { return nil }
         self.endpoint = endpoint
         hostName =
-            if case .list(let words) = parts.last { NodeFactsReader.setting("hostname", words: words) } else { nil }
+            if case .list(let words) = parts.last { ServerInfoReader.setting("hostname", words: words) } else { nil }
     }
 }
 

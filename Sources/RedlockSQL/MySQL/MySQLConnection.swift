@@ -45,8 +45,8 @@ internal import RedlockIO
     /// The result of ``MySQLStatements/server``.
     private var server: SQLResult?
     private var dialect = MySQLStatements.Dialect()
-    /// The position of ``SQLStatement/facts`` in the transaction under way.
-    private var factsIndex: Int?
+    /// The position of ``SQLStatement/serverInfo`` in the transaction under way.
+    private var serverInfoIndex: Int?
     /// Whether the last facts counted a replica. The next ones then follow a ``MySQLStatements/heartbeat``.
     private var hasReplicas = false
 
@@ -123,9 +123,9 @@ extension MySQLConnection {
         // The server reads one query at a time.
         guard case .idle = phase else { return }
         phase = .running
-        factsIndex = statements.firstIndex(of: .facts)
+        serverInfoIndex = statements.firstIndex(of: .serverInfo)
         // A heartbeat that fails is not repeated, so that the next facts can show why.
-        let needsHeartbeat = factsIndex != nil && exchange(&hasReplicas, with: false)
+        let needsHeartbeat = serverInfoIndex != nil && exchange(&hasReplicas, with: false)
         var texts = (needsHeartbeat ? [MySQLStatements.heartbeat] : []) + ["START TRANSACTION", MySQLStatements.server]
         var statementIndices: [Int?] = texts.map { _ in nil }
         for (index, statement) in statements.enumerated() {
@@ -228,7 +228,7 @@ extension MySQLConnection {
         switch phase {
         case .preparing: handler(.opened)
         case .running:
-            if let factsIndex { hasReplicas = results[factsIndex][Handshake.replicaColumn] ?? 0 > 0 }
+            if let serverInfoIndex { hasReplicas = results[serverInfoIndex][Handshake.replicaColumn] ?? 0 > 0 }
             handler(.committed(results, server: server))
         case .rollingBack(let failure): handler(.rolledBack(failure))
         case .dialling, .idle, .closed: preconditionFailure("received a result with no query in progress")

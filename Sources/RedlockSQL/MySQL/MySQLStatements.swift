@@ -125,9 +125,9 @@ enum MySQLStatements {
             ["SELECT number FROM redlock WHERE resource = \(literal(key)) AND number > 0"]
         case .clock:
             [clock]
-        case .facts:
-            facts(dialect)
-        case .replaceRecord(let text, let earlier):
+        case .serverInfo:
+            serverInfo(dialect)
+        case .replaceMarker(let text, let earlier):
             [
                 "UPDATE redlock SET holder = \(literal(text.utf8)) WHERE resource = '' AND holder = \(literal(earlier.utf8))"
             ]
@@ -215,7 +215,7 @@ enum MySQLStatements {
     /// The server counts its uptime in whole seconds, from a second that it keeps. A replica cannot have the `server_id` of its
     /// primary. It is known by `read_only` alone, because a server that replicates other databases is a valid node.
     /// MySQL shows its replicas only to users with the PROCESS privilege, so with a binary log, a count of zero says nothing.
-    private static func facts(_ dialect: Dialect) -> [String] {
+    private static func serverInfo(_ dialect: Dialect) -> [String] {
         let isMariaDB = dialect.isMariaDB
         let schema = isMariaDB ? "information_schema" : "performance_schema"
         let table = "WHERE table_schema = DATABASE() AND table_name = 'redlock'"

@@ -58,9 +58,9 @@ extension SQLStatement {
         case .holder(let key): return [.prepared(.holder, [.bytes(key)])]
         case .counter(let key): return [.prepared(.number, [.bytes(key)])]
         case .clock: return [.prepared(.clock, [])]
-        case .facts: return [.prepared(.facts, [])]
+        case .serverInfo: return [.prepared(.serverInfo, [])]
         case .clean(let cursor): return [.prepared(.limitCleaning, []), .prepared(.clean, [.text(cursor)])]
-        case .replaceRecord(let text, let earlier): return [.prepared(.replaceRecord, [.text(text), .text(earlier)])]
+        case .replaceMarker(let text, let earlier): return [.prepared(.replaceMarker, [.text(text), .text(earlier)])]
         case .subscribe(let key): return subscriptions.add(key)
         case .unsubscribe(let key): return subscriptions.remove(key)
         }

@@ -21,7 +21,7 @@ internal import RedlockIO
     private let connector: SQLConnector<PostgreSQLHandle>
     private let handler: (SQLEvent) -> Void
     /// Whether it only confirms the server. It then prepares nothing, and its only transaction reads the identity.
-    private let isForConfirmation: Bool
+    private let isForPrimaryCheck: Bool
     private var phase = Phase.dialling
     private var handle: PostgreSQLHandle?
     private var socket: ForeignSocket?
@@ -54,12 +54,12 @@ internal import RedlockIO
 
     init(
         to address: NodeAddress, by connector: SQLConnector<PostgreSQLHandle>, loop: EventLoop,
-        isForConfirmation: Bool = false,
+        isForPrimaryCheck: Bool = false,
         handler: @escaping (SQLEvent) -> Void
     ) {
         statements = PostgreSQLStatements(schema: address.schema)
         self.loop = loop
-        self.isForConfirmation = isForConfirmation
+        self.isForPrimaryCheck = isForPrimaryCheck
         self.address = address
         self.connector = connector
         self.handler = handler
@@ -112,7 +112,7 @@ extension PostgreSQLConnection {
         else {
             return endWithLastError()
         }
-        guard !isForConfirmation else { return becomeOpen() }
+        guard !isForPrimaryCheck else { return becomeOpen() }
         send(.text(PostgreSQLStatements.process))
         sync(expecting: [true])
     }
@@ -140,8 +140,8 @@ extension PostgreSQLConnection {
 extension PostgreSQLConnection {
     func run(_ statements: [SQLStatement]) {
         guard unsafe connection != nil else { return }
-        guard !isForConfirmation else {
-            precondition(statements == [.facts], "a confirmation connection must only run the handshake")
+        guard !isForPrimaryCheck else {
+            precondition(statements == [.serverInfo], "a connection for a primary check must only run the handshake")
             send(.text(PostgreSQLStatements.searchPath, [.text("true")]))
             send(.text(self.statements.identity))
             return sync(expecting: [false, true])

@@ -21,8 +21,8 @@ struct PostgreSQLStatements {
         case holder
         case number
         case clock
-        case facts
-        case replaceRecord
+        case serverInfo
+        case replaceMarker
         case limitCleaning
         case clean
     }
@@ -85,9 +85,9 @@ struct PostgreSQLStatements {
             "SELECT number FROM \(table) WHERE \(isOfKey) AND number > 0"
         case .clock:
             "SELECT \(microseconds("clock_timestamp()"))"
-        case .facts:
-            factsText
-        case .replaceRecord:
+        case .serverInfo:
+            serverInfoText
+        case .replaceMarker:
             "UPDATE \(table) SET holder = $1::text WHERE resource = '' AND holder = $2::text"
         case .limitCleaning:
             "SELECT set_config('statement_timeout', '\(Cleaning.longestMilliseconds)ms', true)"
@@ -110,7 +110,7 @@ struct PostgreSQLStatements {
     }
 
     private var isOfKey: String { "ctid = \(location(of: "$1::bytea"))" }
-    private var isRecord: String { "ctid = \(location(of: "''"))" }
+    private var isMarker: String { "ctid = \(location(of: "''"))" }
     private static let lasts = "expires > clock_timestamp()"
 
     /// Begins a statement that changes the row of the key `$1` if it has the owner ID `$2`. Then `changed` has a row.
@@ -163,7 +163,7 @@ struct PostgreSQLStatements {
     private var highest: String {
         """
         CASE WHEN number > 0 THEN number
-        ELSE coalesce((SELECT number FROM \(table) WHERE \(isRecord)), 0) END
+        ELSE coalesce((SELECT number FROM \(table) WHERE \(isMarker)), 0) END
         """
     }
 
@@ -214,7 +214,7 @@ struct PostgreSQLStatements {
     /// For the columns, see ``Handshake/init(facts:)``.
     ///
     /// A promotion begins a new timeline, and a table that is restored from a dump has a new OID.
-    private var factsText: String {
+    private var serverInfoText: String {
         """
         SELECT CASE WHEN pg_is_in_recovery() THEN NULL
         WHEN current_setting('transaction_read_only')::bool
@@ -233,7 +233,7 @@ struct PostgreSQLStatements {
         line.token, line.holder, \(microseconds("clock_timestamp()")),
         \(identityColumns(table: "own.oid")),
         (SELECT count(*) FROM pg_stat_replication WHERE application_name <> 'pg_basebackup')
-        FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isRecord)
+        FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isMarker)
         WHERE own.oid = '\(table)'::regclass
         """
     }

@@ -11,7 +11,7 @@ internal import RedlockPlatform
 /// cannot order are refused.
 enum PrimarySearch {
     /// How long the other hosts may take after the first writable one has answered. A dead standby adds this to each dial.
-    private static let patience = Nanoseconds.milliseconds(500)
+    private static let timeout = Nanoseconds.milliseconds(500)
     /// While one host hangs, the others are asked again after this time, because one of them may have been promoted.
     private static let retryInterval = Nanoseconds.seconds(2)
     /// The highest timeline that this process has seen, for each node and cluster.
@@ -75,7 +75,7 @@ enum PrimarySearch {
         }
         let hosts = address.members.count
         answers.wait { !$0.candidates.isEmpty || $0.failures.count == hosts ? () : nil }
-        answers.wait(atMost: patience.count) { $0.candidates.count + $0.failures.count == hosts ? () : nil }
+        answers.wait(atMost: timeout.count) { $0.candidates.count + $0.failures.count == hosts ? () : nil }
         return answers.update { ($0.candidates, Array($0.failures.values)) }
     }
 

@@ -13,7 +13,7 @@ struct InboxTests {
 
     private var release: Driver.Message {
         var engine = Engine(Policy(stores: [.redis]))
-        return .release(engine.newLock()!)
+        return .release(engine.newSession()!)
     }
 
     /// The messages that are taken, a letter each.

@@ -22,7 +22,7 @@ struct LateProcessTests {
             return writtenAt.withLock { $0 == nil }
         }
         let redlock = try Redlock(nodes: ["a"], databases: ["a"], configuration: configuration) { loop, _ in
-            InterceptedLinks(to: InMemoryNodes(1), loop: loop, shouldSend: delayAndDrop)
+            InterceptedTransport(to: InMemoryNodes(1), loop: loop, shouldSend: delayAndDrop)
         }
         await #expect(throws: RedlockError.self) { try await redlock.acquire("r", waitingUpTo: .zero) }
         let start = try #require(writtenAt.withLock { $0 })

@@ -8,7 +8,7 @@ import Testing
 @Suite(.throttled(.tasks))
 struct LeaseStateTests {
     private let state = LeaseState(
-        LockID(generation: 0, index: 0), ownerID: OwnerID(number: 1),
+        SessionID(generation: 0, index: 0), ownerID: OwnerID(number: 1),
         grant: Grant(validUntil: .distantFuture, attempts: 1, tally: Tally(nodes: 1)))
     private let loss = RedlockError(.lost, "lost")
 

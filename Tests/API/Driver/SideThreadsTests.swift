@@ -13,7 +13,7 @@ struct SideThreadsTests {
         deinit { onDeinit() }
     }
 
-    private let started = Locked<[SideThreads.Job]>([])
+    private let started = Locked<[SideThreads.Work]>([])
     private let done = Locked<[Int]>([])
 
     /// - Parameter allowed: How many threads the system starts before it refuses.

@@ -15,7 +15,9 @@ struct RunRequestTests {
             endedAt: end)
     }
 
-    private func request(_ run: Run) -> RunRequest { RunRequest(run, attempts: 100, retryDelay: 5_000, memory: 1_000) }
+    private func request(_ run: Run) -> RunRequest {
+        RunRequest(run, attempts: 100, retryDelay: 5_000, retention: 1_000)
+    }
 
     @Test("A run is superseded at the next due time, but not by a record from a clock that is ahead")
     func superseded() {
@@ -49,7 +51,7 @@ struct RunRequestTests {
         let due: Int64 = 1_800_000_000_000
         let timetable = try Schedule.every(.seconds(60)).timetable
         var request = try JobRequest(
-            "job", run: timetable.run(startedAt: due - 1_000), of: timetable, ttl: .seconds(30), memory: .seconds(1),
+            "job", run: timetable.run(startedAt: due - 1_000), of: timetable, ttl: .seconds(30), retention: .seconds(1),
             policy: JobPolicy(), configuration: Redlock.Configuration())
         request.moveOnIfSuperseded(at: due - 1_000)
         #expect(request.rules.run.times?.last == due)
@@ -66,12 +68,12 @@ struct RunRequestTests {
     }
 
     @Test("The retry delay is capped, ends with the period, and ignores a failure dated far in the future")
-    func pause() {
+    func delay() {
         func decision(_ run: Run, number: Int, end: Int64) -> RunRequest.Decision {
             request(run).decide(after: failure(of: run, number: number, at: end), in: JobRecord(), at: 0)
         }
-        #expect(decision(Run(name: "a"), number: 99, end: 0) == .decline(.pausing(360_000)))
-        #expect(decision(run(due: 0), number: 99, end: 0) == .decline(.pausing(60_000)))
+        #expect(decision(Run(name: "a"), number: 99, end: 0) == .decline(.backingOff(360_000)))
+        #expect(decision(run(due: 0), number: 99, end: 0) == .decline(.backingOff(60_000)))
         #expect(decision(Run(name: "a"), number: 1, end: 86_400_000) == .begin(attempt: 2))
     }
 }

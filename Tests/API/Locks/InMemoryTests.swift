@@ -165,7 +165,7 @@ struct InMemoryTests {
             #expect(token > last)
             last = token
             await lease.release()
-            for node in nodes { node.setFencingNumber(of: "a", to: last + 100) }
+            for node in nodes { node.setFencingCounter(of: "a", to: last + 100) }
         }
         await one.shutdown()
         await other.shutdown()

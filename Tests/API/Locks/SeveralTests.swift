@@ -102,7 +102,7 @@ struct SeveralTests {
         configuration.fencing = true
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         // Ahead of the clock, so that the first number that is offered is too low.
-        for node in nodes { node.setFencingNumber(of: "b", to: 4_000_000_000_000_000) }
+        for node in nodes { node.setFencingCounter(of: "b", to: 4_000_000_000_000_000) }
         let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         #expect(lease.fencingTokenIfAny == 4_000_000_000_000_001)
         await lease.release()

@@ -25,7 +25,7 @@ final class JobInstance: Sendable {
         let names = nodes.map(\.name)
         redlock = try Redlock(nodes: names, databases: names, configuration: configuration, time: nodes.time) {
             [isDead] loop, _ in
-            InterceptedLinks(to: nodes, loop: loop) { _ in !isDead.withLock { $0 } }
+            InterceptedTransport(to: nodes, loop: loop) { _ in !isDead.withLock { $0 } }
         }
         task = immediateTask { [redlock] in try await redlock.runOnSchedule("job", schedule, policy: policy, body) }
     }
@@ -48,7 +48,7 @@ final class JobInstance: Sendable {
 extension JobRun {
     /// Takes this long on the client's clock.
     func work(for time: Duration) async throws {
-        await Pause(until: lease.driver.clock.now() + Nanoseconds(time)).wait(on: lease.driver)
+        await Sleep(until: lease.driver.clock.now() + Nanoseconds(time)).wait(on: lease.driver)
         if Task.isCancelled || lease.driver.isShuttingDown.withLock({ $0 }) {
             await lease.waitForLoss()
             throw CancellationError()

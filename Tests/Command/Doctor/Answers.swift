@@ -28,7 +28,7 @@ struct Answers {
     var stranger: Reply? = .error("NOAUTH Authentication required.")
     var hasPassword = true
     /// `ID` stands for the run ID.
-    var record: String? = "ID 1 empty 0"
+    var marker: String? = "ID 1 empty 0"
     /// Nil for a connection without TLS.
     var tls: TLSPeer?
     var plainPort = "0"
@@ -49,13 +49,13 @@ struct Answers {
         }
         func info(_ fields: [String: String]) -> Reply { reply(Self.text(fields), needs: "+info") }
         let time = reply(.list([.text(String(Self.wall / 1_000_000)), .text("0")]), needs: "+time")
-        let record =
+        let marker =
             persistence["loading"] == "1"
             ? .error("LOADING Redis is loading")
-            : record.map { Reply.text($0.replacing("ID", with: server["run_id"] ?? "unknown")) } ?? .null
+            : marker.map { Reply.text($0.replacing("ID", with: server["run_id"] ?? "unknown")) } ?? .null
         var answers = NodeAnswers(
             answeredAt: Instant(nanoseconds: 1_000_001_000_000),
-            facts: [info(server), info(replication), time, record, info(memory)],
+            infoReplies: [info(server), info(replication), time, marker, info(memory)],
             info: [info(cpu), info(stats), info(persistence), .list(settings)],
             permissions: Permission.all.map { refusals[$0.rule].map { .error($0) } ?? .integer(0) },
             clock: roundTrips.enumerated().map { index, trip in

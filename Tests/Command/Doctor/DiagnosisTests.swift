@@ -87,7 +87,7 @@ struct DiagnosisTests {
     func recovering(isOneAway: Bool) {
         let diagnosis = Self.diagnose(3) { index, answers in
             if index == 0, isOneAway { answers.replication["role"] = "slave" }
-            if index == 1 { answers.record = "ID 1 first-use 1699999990000" }
+            if index == 1 { answers.marker = "ID 1 first-use 1699999990000" }
         }
         #expect(diagnosis.verdict != .noQuorum && diagnosis.votes("node1"))
         #expect(diagnosis.findings.contains { $0.code == .recovering } == isOneAway)

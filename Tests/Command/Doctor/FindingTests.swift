@@ -54,7 +54,7 @@ struct FindingTests {
         Case(.notServing, .problem, costsVote: true, "is currently unavailable (INFO: no upstream host)") {
             $0.refusals["+info"] = "no upstream host"
         },
-        Case(.unidentified, .unknown, "run_id") { ($0.server["run_id"], $0.record) = (nil, "unknown 1 empty 0") },
+        Case(.unidentified, .unknown, "run_id") { ($0.server["run_id"], $0.marker) = (nil, "unknown 1 empty 0") },
         Case(.evicts, .warning, "allkeys-lru, at 100 MB") {
             $0.memory["maxmemory_policy"] = "allkeys-lru"; $0.memory["maxmemory"] = "104857600"
         },
@@ -191,7 +191,7 @@ struct FindingTests {
 
     @Test("The quarantine of a new server is only a note, because requests wait until it ends")
     func quarantine() throws {
-        let young = healthy { $0.record = nil }
+        let young = healthy { $0.marker = nil }
         let finding = try #require(young.findings().first)
         #expect(young.codes == [.inQuarantine] && !finding.costsVote)
         #expect(finding.risk.contains("up to 3 s"), "\(finding.risk)")
@@ -214,13 +214,13 @@ struct FindingTests {
         #expect(healthy(change).findings(expected).map(\.code) == [.notDurable])
     }
 
-    @Test("A promoted server's quarantine starts with its first client, and is timed by the node record")
+    @Test("A promoted server's quarantine starts with its first client, and is timed by the data-loss marker")
     func promoted() {
         var promoted = healthy { $0.replication["master_replid2"] = "a0" }
         #expect(promoted.findings().first?.risk.contains("36 s after the first client") == true)
-        promoted.record = "04c8f3/a0 1 lost-data 1699999969000"
+        promoted.marker = "04c8f3/a0 1 lost-data 1699999969000"
         #expect(promoted.findings().first?.risk.contains("up to 5 s") == true)
-        promoted.record = "04c8f3/a0 1 lost-data 1600000000000"
+        promoted.marker = "04c8f3/a0 1 lost-data 1600000000000"
         #expect(promoted.codes == [])
     }
 
@@ -250,7 +250,7 @@ struct FindingTests {
     @Test("No reply crashes the doctor", arguments: [Reply.ok, .null, .text(""), .list([]), .error("ERR")])
     func nonsense(_ reply: Reply) {
         var answers = Answers().made
-        answers.facts = answers.facts.map { _ in reply }
+        answers.infoReplies = answers.infoReplies.map { _ in reply }
         answers.info = []
         answers.permissions = [reply]
         answers.clock = []

@@ -393,7 +393,7 @@ extension ExtensionTests {
             let failed = script.now
             #expect(script.unanswered(0) == [])
             // A twentieth of the TTL, plus a random part of at most the same length.
-            let again = script.engine.requests.deadline
+            let again = script.engine.sessions.deadline
             #expect(again - failed >= .milliseconds(400))
             #expect(again - failed <= .milliseconds(800))
             script.advance(to: again)

@@ -508,7 +508,7 @@ struct FencingTests {
         }
     }
 
-    @Test("A raise is awaited until the patience of its attempt ends")
+    @Test("A raise is awaited until the late-reply timeout of its attempt ends")
     func nodeTimeout() {
         play(nodes: 1) { script in
             script.acquire(attempts: 1, wallClock: 5_000)
@@ -554,7 +554,7 @@ struct FencingTests {
             script.acquire(ttl: .seconds(10), wait: .seconds(5), wallClock: 5_000)
             script.reply(0, .tooLow(9_000))
             #expect(script.unanswered(0).map(\.operation) == [.verb(.raise(to: 9_001))])
-            script.advance(by: script.policy.patience)
+            script.advance(by: script.policy.lateReplyTimeout)
             #expect(script.unanswered(0).map(\.operation) == [.verb(.raise(to: 9_001)), .verb(.release())])
             // The next attempt starts and fails before the node answers anything.
             script.advance(by: .milliseconds(250))

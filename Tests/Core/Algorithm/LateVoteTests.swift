@@ -11,8 +11,8 @@ struct LateVoteTests {
 
     // MARK: Attempts
 
-    @Test("A late grant counts only within a quarantine of the server's last confirmation", arguments: [false, true])
-    func confirmation(isInTime: Bool) {
+    @Test("A late grant counts only within a quarantine of the server's last primary check", arguments: [false, true])
+    func primaryCheck(isInTime: Bool) {
         play(nodes: 1, connected: false, checks: .scripted) { script in
             script[server: 0].replicas = .lagging
             let end = script.now + script.policy.longestAttempt
@@ -44,7 +44,7 @@ struct LateVoteTests {
         }
     }
 
-    @Test("A patience that is shorter than the quarantine ends an attempt")
+    @Test("A late-reply timeout that is shorter than the quarantine ends an attempt")
     func shortPatience() {
         play(nodes: 1, { $0.nodeTimeout = .milliseconds(100) }) { script in
             let lock = script.acquire(attempts: 1)
@@ -78,12 +78,12 @@ struct LateVoteTests {
         }
     }
 
-    @Test("All callers of extend give up after the patience, and the late answers reach none of them")
+    @Test("All callers of extend give up after the late-reply timeout, and the late answers reach none of them")
     func overdueCallers() {
         play(nodes: 1) { script in
             let lock = script.hold()
             let callers = [script.extend(lock), script.extend(lock)]
-            script.advance(by: script.policy.patience)
+            script.advance(by: script.policy.lateReplyTimeout)
             let refusal = ExtensionRefusal(reason: .notExtended, votes: [.timedOut])
             #expect(script.takeAnswers() == [.notExtended(lock, refusal, callers)])
             for _ in callers { script.reply(0, .granted) }
@@ -97,7 +97,7 @@ struct LateVoteTests {
         play { script in
             _ = script.hold()
             script.expireKeys(on: 0)
-            script[server: 0].record = nil
+            script[server: 0].marker = nil
             script.advance(by: script.policy.probeInterval)
             script.reply(1, .granted)
             script.reply(0, error)
@@ -138,26 +138,26 @@ struct LateVoteTests {
         }
     }
 
-    @Test("A renewal that no caller has asked for does not prolong the patience of a caller")
+    @Test("A renewal that no caller has asked for does not prolong the late-reply timeout of a caller")
     func patienceOfCaller() {
         play { script in
             script.extend(script.hold())
             script.reply(0, .granted)
             script.setClock(0, by: .seconds(1))
-            script.advance(by: script.policy.patience)
+            script.advance(by: script.policy.lateReplyTimeout)
             #expect(script.takeAnswers().count == 1)
         }
     }
 
     @Test(
-        "The patience of an extension or a release does not end while the answer may be unread",
+        "The late-reply timeout of an extension or a release does not end while the answer may be unread",
         arguments: [false, true])
     func unread(isRelease: Bool) {
         play(nodes: 1) { script in
             let lock = script.hold()
             if isRelease { script.release(lock) } else { script.extend(lock) }
             let receivedUntil = script.now
-            script.pause(for: script.policy.patience)
+            script.pause(for: script.policy.lateReplyTimeout)
             script.handle(.timer(receivedUntil: receivedUntil))
             #expect(script.takeAnswers() == [])
         }

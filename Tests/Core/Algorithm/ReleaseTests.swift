@@ -47,13 +47,13 @@ struct ReleaseTests {
         }
     }
 
-    @Test("A silent majority delays the caller by at most the patience")
+    @Test("A silent majority delays the caller by at most the late-reply timeout")
     func silentMajority() {
         play(nodes: 3) { script in
             let lock = script.hold()
             script.release(lock)
             script.reply(0, .granted)
-            script.advance(by: script.policy.patience - Nanoseconds(1))
+            script.advance(by: script.policy.lateReplyTimeout - Nanoseconds(1))
             #expect(script.takeAnswers() == [])
             script.advance(by: Nanoseconds(1))
             #expect(script.takeAnswers() == [.released(lock)])
@@ -122,7 +122,7 @@ struct ReleaseTests {
             if circumstance == .knownLoss { script.advance(by: .seconds(9)) }
             if circumstance == .endOfValidity { script.pause(for: .milliseconds(9_898)) }
             if circumstance == .quarantine {
-                script[server: 1].record = nil
+                script[server: 1].marker = nil
                 script.advance(by: script.policy.probeInterval)
                 script.reply(0...2, .error("BUSY"))
             }
@@ -185,7 +185,7 @@ struct ReleaseTests {
             let first = script.hold()
             script.release(first)
             script.reply(0, .granted)
-            #expect(script.engine.requests.locks.count == 0)
+            #expect(script.engine.sessions.table.count == 0)
             let second = script.hold()
             #expect(first.index == second.index)
             #expect(first != second)
@@ -210,7 +210,7 @@ struct ReleaseTests {
     func failedAttemptLoadsScript() {
         play(nodes: 1) { script in
             script.acquire()
-            script.advance(by: script.policy.patience)
+            script.advance(by: script.policy.lateReplyTimeout)
             #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.loaded])
         }
     }

@@ -14,14 +14,14 @@ struct VetoTests {
     /// Node 0 has lost its data 3 s ago, and node 1 has lost nothing. Node 2 is on its first dial.
     private func play(script: (Script) -> Void) {
         QuarantineTests.play(nodes: 3) { stage in
-            stage[server: 0].record = "node-0 1 first-use 1699999998000"
+            stage[server: 0].marker = "node-0 1 first-use 1699999998000"
             for node in 0...1 { stage.connected(node) }
             script(stage)
         }
     }
 
     /// Begins an attempt, which nodes 0 and 1 grant.
-    private func attempt(_ script: Script, workload: Workload = .request) -> LockID {
+    private func attempt(_ script: Script, workload: Workload = .request) -> SessionID {
         let lock = script.acquire(attempts: 1, workload: workload)
         for node in 0...1 { script.serve(node) }
         return lock
@@ -47,7 +47,7 @@ struct VetoTests {
         [Workload.request, .job])
     func noVeto(absence: Absence, workload: Workload) {
         play { script in
-            if absence == .quarantined { script[server: 2].record = nil }
+            if absence == .quarantined { script[server: 2].marker = nil }
             script.connected(2)
             if absence == .unreachable || absence == .redialled { script.disconnect(2) }
             if absence == .redialled { script.advance(by: ReconnectBackoff.firstDelay) }
@@ -153,7 +153,7 @@ struct VetoTests {
     /// As above, with a node timeout of 50 ms. Node 0 is on its first dial instead, so its recovery is not known yet.
     private func playImpatiently(script: (Script) -> Void) {
         QuarantineTests.play(nodes: 3, { $0.nodeTimeout = .milliseconds(50) }) { stage in
-            stage[server: 0].record = "node-0 1 first-use 1699999997000"
+            stage[server: 0].marker = "node-0 1 first-use 1699999997000"
             for node in 1...2 { stage.connected(node) }
             stage.serve(1)
             script(stage)

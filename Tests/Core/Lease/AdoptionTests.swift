@@ -9,7 +9,7 @@ struct AdoptionTests {
     private func serve(_ script: Script) { for node in 0..<script.nodeCount { script.serve(node) } }
 
     /// A lease whose keys are on all nodes.
-    private func held(_ script: Script) -> LockID {
+    private func held(_ script: Script) -> SessionID {
         let lock = script.acquire()
         serve(script)
         return lock
@@ -27,11 +27,11 @@ struct AdoptionTests {
         return ownerID
     }
 
-    private func isGranted(_ lock: LockID, _ script: Script) -> Bool {
+    private func isGranted(_ lock: SessionID, _ script: Script) -> Bool {
         script.told.contains { if case .granted(lock, _) = $0 { true } else { false } }
     }
 
-    private func refusal(of lock: LockID, _ script: Script) -> Refusal? {
+    private func refusal(of lock: SessionID, _ script: Script) -> Refusal? {
         for case .refused(lock, let refusal) in script.told { return refusal }
         return nil
     }
@@ -101,7 +101,7 @@ struct AdoptionTests {
             let ownerID = try detached(script)
             let first = script.adopt(ownerID)
             script.serve(0)
-            script.advance(by: script.policy.patience)
+            script.advance(by: script.policy.lateReplyTimeout)
             #expect(refusal(of: first, script)?.reason == .unavailable)
             for node in 1..<3 { script.serve(node) }
             #expect((0..<3).allSatisfy { script.hasKey($0) })

@@ -7,7 +7,7 @@ import Testing
 /// A client whose wall clock gains on its boot clock.
 @Suite(.throttled(.computation))
 struct ClientClocksTests {
-    private static func play(_ script: (Script, LockID) throws -> Void, autoRenew: Bool = false) rethrows {
+    private static func play(_ script: (Script, SessionID) throws -> Void, autoRenew: Bool = false) rethrows {
         try RedlockCoreTests.play(nodes: 3) { stage in
             stage.wallLead = .seconds(1_700_000_000)
             for node in 0..<3 { stage.serve(node) }

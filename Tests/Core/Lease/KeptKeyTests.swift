@@ -10,7 +10,7 @@ import Testing
 struct KeptKeyTests {
     private static let hour = Nanoseconds.seconds(3_600)
 
-    private func hold(_ script: Script, atLeast: Nanoseconds = hour, beginsWork: Bool = true) -> LockID {
+    private func hold(_ script: Script, atLeast: Nanoseconds = hour, beginsWork: Bool = true) -> SessionID {
         let lock = script.acquire(minimumHold: atLeast)
         script.reply(0..<script.nodeCount, .granted)
         if beginsWork { script.beginWork(lock) }

@@ -112,7 +112,7 @@ struct LossTests {
             let lock = script.hold()
             let caller = script.extend(lock)
             script.reply(0, .missing)
-            script.advance(by: script.policy.patience)
+            script.advance(by: script.policy.lateReplyTimeout)
             let votes: [Vote] = [.missing, .timedOut, .timedOut]
             #expect(
                 script.takeAnswers() == [

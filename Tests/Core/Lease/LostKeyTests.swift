@@ -21,7 +21,7 @@ struct LostKeyTests {
         }
     }
 
-    private static func hold(_ script: Script, _ nodes: [Int], key: String = "resource") -> LockID {
+    private static func hold(_ script: Script, _ nodes: [Int], key: String = "resource") -> SessionID {
         let lock = script.acquire(key, ttl: .seconds(10))
         for node in 0..<script.nodeCount {
             if nodes.contains(node) { script.serve(node) } else { script.reply(node, .error("ERR busy")) }

@@ -160,7 +160,7 @@ struct PauseTests {
                 $0.lossMargin = margin
             } script: { script in
                 _ = script.hold()
-                script.advance(to: script.engine.requests.deadline - Nanoseconds(1))
+                script.advance(to: script.engine.sessions.deadline - Nanoseconds(1))
                 // The loss was due.
                 script.pause(until: script.nextDeadline + pause)
                 script.timer()
@@ -191,7 +191,7 @@ struct PauseTests {
 
     @Test("An early call does not count as a pause")
     func earlyCall() {
-        var pauses = Pauses()
+        var pauses = ProcessPauses()
         pauses.detectPause(at: Instant(nanoseconds: 0))
         pauses.expectCall(at: Instant(nanoseconds: 0) + .seconds(10))
         pauses.detectPause(at: Instant(nanoseconds: 0) + .seconds(9))
@@ -288,13 +288,14 @@ struct PauseTests {
     @Test("The end time of summed process pauses is that of the most recent longest pause")
     func sumOfPauses() {
         let origin = Instant(nanoseconds: 0)
-        var pauses = Pauses()
+        var pauses = ProcessPauses()
         #expect(pauses.sum(since: origin, atLeast: .zero) == nil)
         for (start, length) in [(10, 2), (20, 2), (30, 1)] as [(Int64, Int64)] {
             pauses.expectCall(at: origin + .seconds(start))
             pauses.detectPause(at: origin + .seconds(start + length))
         }
         #expect(
-            pauses.sum(since: origin, atLeast: .zero) == Pauses.Sum(length: .seconds(5), end: origin + .seconds(22)))
+            pauses.sum(since: origin, atLeast: .zero)
+                == ProcessPauses.Sum(length: .seconds(5), end: origin + .seconds(22)))
     }
 }

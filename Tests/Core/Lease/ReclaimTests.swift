@@ -11,7 +11,8 @@ struct ReclaimTests {
     ///
     /// - Parameter replicas: How many follow; nil for one that lags.
     private func play(
-        nodes: Int = 1, replicas: Int? = nil, for workload: Workload = .request, script: (Script, LockID) throws -> Void
+        nodes: Int = 1, replicas: Int? = nil, for workload: Workload = .request,
+        script: (Script, SessionID) throws -> Void
     ) rethrows {
         try QuarantineTests.play(nodes: nodes) { stage in
             for node in 0..<nodes { stage[server: node].replicas = replicas.map { .init(following: $0) } ?? .lagging }
@@ -42,7 +43,7 @@ struct ReclaimTests {
     func flush() {
         play { script, _ in
             script.expireKeys(on: 0)
-            script[server: 0].record = nil
+            script[server: 0].marker = nil
             script.run(for: .seconds(1))
             #expect(script.hasKey(0))
             script.run(for: .seconds(30))
@@ -93,7 +94,7 @@ struct ReclaimTests {
             let lock = script.acquire(maximumHold: .seconds(5), workload: .job)
             script.run(for: .milliseconds(4_200))
             script.expireKeys(on: 0)
-            script[server: 0].record = nil
+            script[server: 0].marker = nil
             script.extend(lock)
             script.pause(for: .seconds(1))
             script.serve(0)
@@ -161,7 +162,7 @@ struct ReclaimTests {
     func late(workload: Workload, cause: String, isLost: Bool) {
         play(for: workload) { script, _ in
             script.pause(for: .seconds(3))
-            script.replace(0, by: Script.Server(name: "b", record: "b 2 \(cause) 1700000002000"))
+            script.replace(0, by: Script.Server(name: "b", marker: "b 2 \(cause) 1700000002000"))
             #expect(script.hasLoss == isLost && script.hasKey(0) == !isLost)
         }
     }
@@ -172,7 +173,7 @@ struct ReclaimTests {
             script.acquire(ttl: .seconds(60), autoRenew: true, workload: .job)
             script.run(for: .seconds(1))
             script.pause(for: .seconds(seconds))
-            script.replace(0, by: Script.Server(name: "b", record: "b 2 lost-data 1700000002000"))
+            script.replace(0, by: Script.Server(name: "b", marker: "b 2 lost-data 1700000002000"))
             #expect(script.hasLoss == (seconds > 36))
         }
     }
@@ -181,8 +182,8 @@ struct ReclaimTests {
     func lateOnOneNode(hasQuorum: Bool) {
         play(nodes: 3) { script, _ in
             script[server: 2].isReplica = !hasQuorum
-            if !hasQuorum { script.replace(2, by: Script.Server(name: "c", record: "c 2 empty 0")) }
-            script.replace(0, by: Script.Server(name: "b", record: "b 2 empty 0"))
+            if !hasQuorum { script.replace(2, by: Script.Server(name: "c", marker: "c 2 empty 0")) }
+            script.replace(0, by: Script.Server(name: "b", marker: "b 2 empty 0"))
             #expect(script.hasLoss == !hasQuorum)
             script.run(for: .seconds(5))
             #expect(script.hasKey(0) == hasQuorum)
@@ -195,7 +196,7 @@ struct ReclaimTests {
             script[server: 2].isReplica = true
             script.acquire()
             script.run()
-            script.replace(0, by: Script.Server(name: "b", record: "b 2 empty 0"))
+            script.replace(0, by: Script.Server(name: "b", marker: "b 2 empty 0"))
             #expect(script.losses == [.notReclaimed])
         }
     }
@@ -288,7 +289,7 @@ struct ReclaimTests {
             script.advance(to: min(script.nextDeadline, end))
             script.serve(0)
             guard script.isConfirming(0) else { continue }
-            script.refuseConfirmation(0)
+            script.refusePrimaryCheck(0)
             dials += 1
         }
         return dials
@@ -304,7 +305,7 @@ struct ReclaimTests {
             let next = script.acquire()
             script.serve(0)
             #expect(!script.wasGranted(next), "after an idle time, the dial comes first")
-            script.refuseConfirmation(0)
+            script.refusePrimaryCheck(0)
             script.run(for: .milliseconds(1))
             #expect(script.wasGranted(next) && script.dials(0) == 1)
         }
@@ -344,7 +345,7 @@ struct ReclaimTests {
             script.acquire()
             script.serve(0)
             #expect(!script.hasKey(0))
-            script.answerConfirmation(0)
+            script.answerPrimaryCheck(0)
             script.serve(0)
             #expect(script.hasKey(0))
         }
@@ -357,11 +358,11 @@ struct ReclaimTests {
                 script.serve(0)
                 script.advance(to: script.nextDeadline)
             }
-            let old = script[server: 0].record
+            let old = script[server: 0].marker
             script.expireKeys(on: 0)
-            script[server: 0] = Script.Server(name: "replica", isPromoted: true, record: old)
-            script.answerConfirmation(0)
-            #expect(script.operations(0).contains(.replaceRecord(NodeRecord.deposed.description, insteadOf: old)))
+            script[server: 0] = Script.Server(name: "replica", isPromoted: true, marker: old)
+            script.answerPrimaryCheck(0)
+            #expect(script.operations(0).contains(.replaceMarker(DataLossMarker.deposed.description, insteadOf: old)))
             script.run(for: .seconds(1))
             #expect(script.hasKey(0) && script.dials(0) == 1 && !script.hasLoss)
         }
@@ -373,14 +374,14 @@ struct ReclaimTests {
             let confirmedAt = script.now - .seconds(1)
             while !script.hasLoss {
                 script.advance(to: script.nextDeadline)
-                if script.isConfirming(0) { script.refuseConfirmation(0) }
+                if script.isConfirming(0) { script.refusePrimaryCheck(0) }
                 script.serve(0)
                 guard script.now < confirmedAt + .seconds(15) else { return script.complain("the lease goes on") }
             }
         }
     }
 
-    @Test("A failed confirmation leaves the open connection alone")
+    @Test("A failed primary check leaves the open connection alone")
     func failedConfirmation() {
         play { script, lock in
             script.release(lock)
@@ -388,7 +389,7 @@ struct ReclaimTests {
             let connection = script.connection(0)
             script.acquire()
             script.serve(0)
-            script.refuseConfirmation(0)
+            script.refusePrimaryCheck(0)
             #expect(script.connection(0) == connection)
         }
     }
@@ -399,7 +400,7 @@ struct ReclaimTests {
     func stalledNode() {
         play(replicas: 0) { script, _ in
             script.expireKeys(on: 0)
-            script[server: 0].record = nil
+            script[server: 0].marker = nil
             script.advance(by: .seconds(1))
             script.stall(0)
             for check in script.unanswered(0).prefix(2) { script.reply(0, script.execute(check, on: 0)) }
@@ -433,7 +434,7 @@ struct ReclaimTests {
             for node in 0...1 { script.serve(node) }
             script.advance(by: script.policy.nodeTimeout)
             script.serve(2)
-            for node in 0...2 { script.answerConfirmation(node) }
+            for node in 0...2 { script.answerPrimaryCheck(node) }
             for node in 0...1 { script.serve(node) }
             #expect(!script.wasGranted(next))
             script.serve(2)
@@ -445,7 +446,7 @@ struct ReclaimTests {
 extension Script {
     /// Deletes the record of node 0, and answers the next checks, but no vote.
     fileprivate func revealLoss() {
-        self[server: 0].record = nil
+        self[server: 0].marker = nil
         advance(by: .seconds(1))
         while let check = unanswered(0).first, check.verb == nil { reply(0, execute(check, on: 0)) }
     }

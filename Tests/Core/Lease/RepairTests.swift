@@ -7,7 +7,7 @@ import Testing
 @Suite(.throttled(.computation))
 struct RepairTests {
     /// Node 4 is unreachable when the lock is acquired; the other four of five grant.
-    private func holdWithoutNode4(_ script: Script, autoRenew: Bool = false) -> LockID {
+    private func holdWithoutNode4(_ script: Script, autoRenew: Bool = false) -> SessionID {
         for node in 0..<4 { script.connected(node) }
         script.disconnect(4, "refused")
         let lock = script.acquire(autoRenew: autoRenew)
@@ -223,11 +223,11 @@ struct RepairTests {
         }
     }
 
-    @Test("A repair does not wait for a confirmation of its server")
+    @Test("A repair does not wait for a primary check")
     func unconfirmedServer() {
         play { script in
             script[server: 2].replicas = .lagging
-            script.refusesConfirmations = true
+            script.refusesPrimaryChecks = true
             script.disconnect(2)
             script.acquire(ttl: .seconds(60))
             script.reply(0...1, .granted)

@@ -54,7 +54,7 @@ struct FullSizeTests {
                     script.acquire("\(number)", wait: .milliseconds(100))
                     while !script.unanswered(0).isEmpty { script.refuseAll() }
                 }
-                #expect(script.engine.requests.waiting.counts.listening == min(count, Limits.watchedResources))
+                #expect(script.engine.sessions.localQueues.counts.listening == min(count, Limits.watchedResources))
                 let queued = script.sent(0).count { $0.isAcquire && $0.entry?.milliseconds ?? 0 > 0 }
                 #expect(
                     queued == min(count, Limits.watchedResources),

@@ -82,8 +82,8 @@ struct LimitsTests {
     /// Serving this many locks takes gigabytes, so the test only checks the number.
     @Test("Lock numbers have enough bits for the maximum of locks")
     func lockNumbers() {
-        #expect(Limits.locks == 16_777_216)
-        #expect(Limits.locks <= Int(Int32.max))
+        #expect(Limits.sessions == 16_777_216)
+        #expect(Limits.sessions <= Int(Int32.max))
     }
 
     @Test("The pause before a reconnect is drawn from the upper half of its range, with both ends")
@@ -118,12 +118,12 @@ struct LimitsTests {
 
     @Test("The lock table returns changed requests in order, and admits no more than its capacity")
     func lockTable() {
-        var table = LockTable()
-        #expect(table.capacity == Limits.locks && table.index(of: LockID(generation: 0, index: 0)) == nil)
+        var table = SessionTable()
+        #expect(table.capacity == Limits.sessions && table.index(of: SessionID(generation: 0, index: 0)) == nil)
         table.capacity = 3
         let request = AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture)
         for _ in 0...3 {
-            if let lock = table.newLock() { _ = table.begin(lock, request: request, at: Instant(nanoseconds: 0)) }
+            if let lock = table.newSession() { _ = table.begin(lock, request: request, at: Instant(nanoseconds: 0)) }
         }
         var order: [Int] = []
         while let index = table.nextChange() {
@@ -133,12 +133,12 @@ struct LimitsTests {
         #expect(order == [0, 1, 2])
     }
 
-    @Test("An index is retired after its last generation, so that no lock ID comes twice")
+    @Test("An index is retired after its last generation, so that no session ID comes twice")
     func lastGeneration() {
-        var table = LockTable()
+        var table = SessionTable()
         table.lastGeneration = 1
         let indices = (1...3).map { _ in
-            let lock = table.newLock()!
+            let lock = table.newSession()!
             table.giveBack(lock)
             return lock.index
         }

@@ -15,7 +15,7 @@ struct LoadTests {
     }
 
     /// Acquires a lease on one node.
-    private func hold(_ key: String, ttl: Int64 = 9, autoRenew: Bool = false, _ script: Script) -> LockID {
+    private func hold(_ key: String, ttl: Int64 = 9, autoRenew: Bool = false, _ script: Script) -> SessionID {
         let lock = script.acquire(key, ttl: .seconds(ttl), autoRenew: autoRenew)
         script.serve(0)
         _ = script.takeAnswers()
@@ -69,7 +69,7 @@ struct LoadTests {
             // Four attempts time out.
             script.advance(by: .milliseconds(1_250))
             for _ in 0..<3 { script.reply(0, .granted) }
-            #expect(!script.engine.requests.backlog.isEmpty)
+            #expect(!script.engine.sessions.backlog.isEmpty)
             script.reply(0, .granted)
             #expect(names(script.unanswered(0)) == ["e"])
         }
@@ -88,8 +88,8 @@ struct LoadTests {
     @Test("The head of a queue waits only briefly for capacity if a request behind it is overdue")
     func hurried() {
         play(nodes: 1, narrow) { script in
-            func wait(_ lock: LockID) -> Nanoseconds {
-                script.engine.requests.locks.deadlines[Int(lock.index)] - script.now
+            func wait(_ lock: SessionID) -> Nanoseconds {
+                script.engine.sessions.table.deadlines[Int(lock.index)] - script.now
             }
             script.acquire("other")
             let cancelled = script.acquire(wait: .seconds(60))
@@ -212,12 +212,12 @@ struct LoadTests {
     @Test("Load is shed only if the backlog outlasts the wait, and throughput was measured for that long")
     func paceOfAttempts() {
         func takesLonger(_ attempts: Int, than milliseconds: Int64, begun: Int) -> Bool {
-            var pace = Pace()
+            var drainRate = DrainRate()
             for time: Int64 in [0, 60, 120] {
-                pace.advance(to: Instant(nanoseconds: 0) + .milliseconds(time), nodeTimeout: .milliseconds(100))
+                drainRate.advance(to: Instant(nanoseconds: 0) + .milliseconds(time), nodeTimeout: .milliseconds(100))
             }
-            for _ in 0..<begun { pace.countAttempt() }
-            return pace.takesLonger(attempts, than: .milliseconds(milliseconds))
+            for _ in 0..<begun { drainRate.countAttempt() }
+            return drainRate.takesLonger(attempts, than: .milliseconds(milliseconds))
         }
         #expect(!takesLonger(0, than: 100, begun: 0))
         #expect(takesLonger(1, than: 119, begun: 0) && !takesLonger(1, than: 120, begun: 0))

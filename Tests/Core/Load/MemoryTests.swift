@@ -23,7 +23,7 @@ struct MemoryTests {
                 script.refuse(0)
                 script.cancel(waiter)
                 script.serve(0)
-                script.advance(by: Limits.contentionLinger)
+                script.advance(by: Limits.localQueueLinger)
                 script.serve(0)
                 return Heap(of: script.engine).entries
             }
@@ -55,30 +55,30 @@ struct MemoryTests {
         }
     }
 
-    @Test("An uncontended request allocates no contention state")
+    @Test("An uncontended request allocates no local queue")
     func alone() {
         play(nodes: 1) { script in
             let lock = script.hold()
-            #expect(Heap(of: script.engine.requests.waiting).contentions == 0)
+            #expect(Heap(of: script.engine.sessions.localQueues).queues == 0)
             script.release(lock)
-            #expect(Heap(of: script.engine.requests.waiting).contentions == 0)
+            #expect(Heap(of: script.engine.sessions.localQueues).queues == 0)
         }
     }
 
     @Test("An emptied queue keeps its buffer, unless that is large", arguments: [0, 1])
     func buffers(above: Int) {
         var deque = Deque<Int>()
-        var contention = Contention(key: ResourceKey(bytes: []))
+        var queue = LocalQueue(key: ResourceKey(bytes: []))
         let indices = 0..<Limits.keptElements + above
         for index in indices {
             deque.append(index)
-            contention.enqueue(index)
+            queue.enqueue(index)
         }
-        for _ in indices { contention.dequeue(deque.removeFirst()) }
+        for _ in indices { queue.dequeue(deque.removeFirst()) }
         // An array takes all of the block that malloc gives it, which may be a little larger than requested.
         let kept: Int = min(Heap(of: deque).largestBuffer, Limits.keptElements)
         #expect(kept == (above == 0 ? Limits.keptElements : 0))
-        if above > 0 { #expect(Heap(of: contention).largestBuffer < Limits.keptElements) }
+        if above > 0 { #expect(Heap(of: queue).largestBuffer < Limits.keptElements) }
     }
 }
 
@@ -88,7 +88,7 @@ private struct Heap {
     private(set) var entries = 0
     /// The largest capacity of a collection, in elements.
     private(set) var largestBuffer = 0
-    private(set) var contentions = 0
+    private(set) var queues = 0
 
     init(of value: Any) { visit(value) }
 
@@ -96,7 +96,7 @@ private struct Heap {
         let mirror = Mirror(reflecting: value)
         if mirror.displayStyle == .dictionary || mirror.displayStyle == .set { entries += mirror.children.count }
         if let array = value as? any Buffer { largestBuffer = max(largestBuffer, array.capacity) }
-        if value is Contention { contentions += 1 }
+        if value is LocalQueue { queues += 1 }
         for child in mirror.children { visit(child.value) }
     }
 }

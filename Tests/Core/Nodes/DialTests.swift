@@ -82,24 +82,24 @@ struct DialTests {
             let receivedUntil = script.now
             script.pause(for: .seconds(10))
             script.handle(.timer(receivedUntil: receivedUntil))
-            #expect(script.confirmations == 0 && script.openDials(0).isEmpty)
+            #expect(script.primaryChecks == 0 && script.openDials(0).isEmpty)
         }
     }
 
     @Test(
-        "A dial replaces the connection if it shows another name or record. A name that was hidden is no difference",
+        "A dial replaces the connection if it shows another name or marker. A name that was hidden is no difference",
         arguments: [
-            (NodeFacts("a"), NodeFacts(name: "copy", incarnation: "a"), true),
-            (NodeFacts("a"), NodeFacts(name: "a", incarnation: "a", clock: .zero), true),
-            (NodeFacts(clock: .zero, record: "a 1 empty 0"), NodeFacts("a"), false),
+            (ServerInfo("a"), ServerInfo(name: "copy", incarnation: "a"), true),
+            (ServerInfo("a"), ServerInfo(name: "a", incarnation: "a", clock: .zero), true),
+            (ServerInfo(clock: .zero, marker: "a 1 empty 0"), ServerInfo("a"), false),
         ])
-    func otherServer(first: NodeFacts, second: NodeFacts, isReplaced: Bool) {
+    func otherServer(first: ServerInfo, second: ServerInfo, isReplaced: Bool) {
         play(nodes: 1, connected: false, checks: .scripted) { script in
             script.connected(0, .server(first))
             script.run(for: .seconds(20))
             let connection = script.connection(0)
             script.acquire()
-            script.answerConfirmation(0, .server(second))
+            script.answerPrimaryCheck(0, .server(second))
             #expect((script.connection(0) != connection) == isReplaced)
         }
     }
@@ -110,7 +110,7 @@ struct DialTests {
             script.advance(by: .seconds(1))
             script.adminRequest(.trialWrite)
             script.advance(by: .seconds(12))
-            script.answerConfirmation(0)
+            script.answerPrimaryCheck(0)
             #expect(script.connection(0) == nil)
         }
     }
@@ -178,7 +178,7 @@ struct DialTests {
         }
     }
 
-    @Test("Confirmations of a slow server are 500 ms apart, even with a shorter connect timeout")
+    @Test("Primary checks of a slow server are 500 ms apart, even with a shorter connect timeout")
     func pauseAfterLateDial() {
         play(nodes: 1, checks: .scripted) {
             $0.connectTimeout = .milliseconds(100)
@@ -201,7 +201,7 @@ struct DialTests {
         }
     }
 
-    @Test("A request that waits for a confirmation ends although a slow server's dials hang")
+    @Test("A request that waits for a primary check ends although a slow server's dials hang")
     func queuedBehindLateDial() {
         play(nodes: 1, connected: false, checks: .scripted) { script in
             script[server: 0].replicas = .lagging
@@ -222,7 +222,7 @@ struct DialTests {
             let old = script.connection(0)
             script.adminRequest(.trialWrite)
             script.advance(by: .seconds(8))
-            script.answerConfirmation(0)
+            script.answerPrimaryCheck(0)
             #expect(script.connection(0) != old && script.isBeingListenedTo(0))
         }
     }

@@ -109,13 +109,13 @@ struct ConnectionTests {
             let old = try #require(script.connection(0))
             script.disconnect(0)
             script.advance(by: .milliseconds(10))
-            script.handle(.connected(node: 0, old, .server(NodeFacts())))
+            script.handle(.connected(node: 0, old, .server(ServerInfo())))
             #expect(!script.isResponsive(0))
             script.connected(0)
             let lock = script.acquire()
             script.handle(.answers(node: 0, old, [.granted]))
             script.handle(.disconnected(node: 0, old, reason: "late"))
-            script.handle(.connected(node: 0, old, .server(NodeFacts())))
+            script.handle(.connected(node: 0, old, .server(ServerInfo())))
             #expect(script.takeAnswers() == [])
             #expect(script.isUp(0))
             script.reply(0, .granted)
@@ -487,10 +487,10 @@ struct QueuedCommandTests {
     func cancelledTake() {
         play(nodes: 1, connected: false) { script in
             let lock = script.acquire()
-            #expect(script.engine.requests.locks.wants(.attempt(lock, number: 1)))
-            #expect(!script.engine.requests.locks.wants(.attempt(lock, number: 0)))
+            #expect(script.engine.sessions.table.wants(.attempt(lock, number: 1)))
+            #expect(!script.engine.sessions.table.wants(.attempt(lock, number: 0)))
             script.cancel(lock)
-            #expect(!script.engine.requests.locks.wants(.attempt(lock, number: 1)))
+            #expect(!script.engine.sessions.table.wants(.attempt(lock, number: 1)))
         }
     }
 }
@@ -564,7 +564,7 @@ struct StalledNodeTests {
             let lock = script.acquire()
             script.advance(by: .milliseconds(1_010))
             let dial = script.openDials(0).last
-            script.answerConfirmation(0)
+            script.answerPrimaryCheck(0)
             #expect(script.connection(0) == dial)
             script.run(for: .milliseconds(500))
             #expect(script.wasGranted(lock) && script.dials(0) == 1)
@@ -577,12 +577,12 @@ struct StalledNodeTests {
             script.advance(by: .seconds(60))
             script.acquire()
             script.advance(by: .milliseconds(1_010))
-            script.answerConfirmation(0)
+            script.answerPrimaryCheck(0)
             let second = script.connection(0)
             let start = script.now
             while script.connection(0) == second {
                 script.advance(to: script.nextDeadline)
-                if script.isConfirming(0) { script.answerConfirmation(0) }
+                if script.isConfirming(0) { script.answerPrimaryCheck(0) }
             }
             #expect(script.isUp(0) && script.now - start == .seconds(5))
         }
@@ -595,7 +595,7 @@ struct StalledNodeTests {
             for name in ["first", "second"] { script.acquire(name) }
             script.advance(by: .milliseconds(1_010))
             for _ in 1...answers { script.reply(0, .granted) }
-            if script.isConfirming(0) { script.answerConfirmation(0) }
+            if script.isConfirming(0) { script.answerPrimaryCheck(0) }
             #expect(script.isUp(0))
         }
     }
@@ -606,7 +606,7 @@ struct StalledNodeTests {
             script.advance(by: .seconds(60))
             script.acquire()
             script.advance(by: .milliseconds(1_000))
-            script.refuseConfirmation(0)
+            script.refusePrimaryCheck(0)
             script.advance(by: .milliseconds(499))
             #expect(script.isUp(0) && !script.isConfirming(0))
             script.advance(by: .milliseconds(1))
@@ -701,7 +701,7 @@ struct OwedReleaseTests {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.release(lock)
-            script.advance(by: script.policy.patience)
+            script.advance(by: script.policy.lateReplyTimeout)
             #expect(script.takeAnswers() == [.released(lock)])
             script.disconnect(0)
             script.advance(by: .milliseconds(10))
@@ -807,7 +807,7 @@ struct UnknownScriptTests {
         }
     }
 
-    @Test("The command with the source is awaited until the patience ends")
+    @Test("The command with the source is awaited until the late-reply timeout ends")
     func secondTimeout() {
         play(nodes: 1) { script in
             let lock = script.hold()

@@ -7,7 +7,7 @@ import Testing
 @Suite(.throttled(.computation))
 struct RecentWriteTests {
     /// Plays a script to a holder, on a primary with one replica.
-    private func play(script: (Script, LockID) -> Void) {
+    private func play(script: (Script, SessionID) -> Void) {
         QuarantineTests.play { stage in
             stage[server: 0].replicas = .init(following: 1)
             let lock = stage.acquire(ttl: .seconds(30))
@@ -101,7 +101,7 @@ struct RecentWriteTests {
     }
 
     @Test("A record that was written long before the loss of data is not sent again", arguments: [false, true])
-    func oldRecord(isHolding: Bool) {
+    func oldMarker(isHolding: Bool) {
         play { script, lock in
             if !isHolding { script.release(lock) }
             let value = VersionedValue(version: 3, text: "failed")
@@ -109,7 +109,7 @@ struct RecentWriteTests {
             _ = script.adminRequest(.send([write]))
             script.run(for: Outbox.longestReplicationLag + .seconds(1))
             // Only a holder notices a loss on its open connection.
-            if isHolding { script[server: 0].record = nil } else { script.replace(0) }
+            if isHolding { script[server: 0].marker = nil } else { script.replace(0) }
             script.run(for: .seconds(2))
             #expect(script.sent(0).count { $0.operation == write.operation } == 1)
         }

@@ -45,7 +45,7 @@ struct ReleaseRetryTests {
         }
     }
 
-    @Test("A repeat leaves its script to the link, and a node that asks for the source adds no repeats")
+    @Test("A repeat leaves its script to the transport, and a node that asks for the source adds no repeats")
     func unknownScript() {
         play(nodes: 1) { script in
             script.release(script.hold())

@@ -11,10 +11,10 @@ struct SlowDialTests {
     }
 
     private func handshake(_ script: Script, lookupTime: Nanoseconds) -> Handshake? {
-        guard case .server(var facts) = script.handshake(of: 0) else { return nil }
-        facts.replicas = .lagging
-        facts.lookupTime = lookupTime
-        return .server(facts)
+        guard case .server(var serverInfo) = script.handshake(of: 0) else { return nil }
+        serverInfo.replicas = .lagging
+        serverInfo.lookupTime = lookupTime
+        return .server(serverInfo)
     }
 
     @Test("A dial gets 10 s on SQL, and the connect timeout on Redis and etcd, also in one list")
@@ -43,9 +43,9 @@ struct SlowDialTests {
     @Test(
         "A request without a wait survives a 5 s delay in the first connection or in a failover check",
         arguments: [false, true])
-    func request(isConfirmation: Bool) {
+    func request(isPrimaryCheck: Bool) {
         play { script in
-            if isConfirmation { script.run(for: .seconds(30)) }
+            if isPrimaryCheck { script.run(for: .seconds(30)) }
             let lock = script.acquire()
             for _ in 1...100 {
                 script.serve(0)
@@ -53,7 +53,7 @@ struct SlowDialTests {
             }
             #expect(script.takeAnswers() == [])
             let handshake = handshake(script, lookupTime: .seconds(5))
-            if isConfirmation { script.answerConfirmation(0, handshake) } else { script.connected(0, handshake) }
+            if isPrimaryCheck { script.answerPrimaryCheck(0, handshake) } else { script.connected(0, handshake) }
             script.run(for: .seconds(1))
             #expect(script.wasGranted(lock))
         }

@@ -44,7 +44,7 @@ struct StallTests {
                 script.adminRequest(read)
                 script.advance(by: script.policy.nodeTimeout)
                 let requests = (1...count).map { _ in script.adminRequest(read) }
-                script.advance(by: script.policy.patience)
+                script.advance(by: script.policy.lateReplyTimeout)
                 #expect(requests.allSatisfy { script.answers($0)?[0].failure == .timedOut })
                 script.disconnect(0)
                 script.run(for: .seconds(1))
@@ -84,13 +84,15 @@ struct StallTests {
         }
     }
 
-    @Test("A connection to MySQL is replaced only after a silence of the whole patience", arguments: [false, true])
+    @Test(
+        "A connection to MySQL is replaced only after a silence of the whole late-reply timeout",
+        arguments: [false, true])
     func replacement(isMySQL: Bool) {
         play(nodes: 1, stores: [isMySQL ? .mariaDB : .postgreSQL], { $0.nodeTimeout = .milliseconds(100) }) { script in
             script.advance(by: .milliseconds(1))
             script.adminRequest(read)
             script.advance(by: .milliseconds(1_700))
-            script.answerConfirmation(0)
+            script.answerPrimaryCheck(0)
             #expect(script.isUp(0) == isMySQL)
         }
     }
@@ -140,7 +142,7 @@ struct StallTests {
             for name in ["a", "b"] { stage.acquire(name) }
             stage.run()
             stage.expireKeys(on: 0)
-            stage[server: 0].record = nil
+            stage[server: 0].marker = nil
             stage.advance(by: stage.policy.probeInterval)
             script(stage)
         }
@@ -164,7 +166,7 @@ struct StallTests {
                 script.acquire("\(name)")
                 script.serve(0)
             }
-            script[server: 0].record = nil
+            script[server: 0].marker = nil
             script.advance(by: script.policy.probeInterval)
             #expect(script.unanswered(0).count == min(greatest, 100))
         }

@@ -38,12 +38,12 @@ final class Script {
 
     /// What callers were told, in order.
     enum Told: Hashable {
-        case granted(LockID, Grant)
-        case refused(LockID, Refusal)
-        case extended(LockID, until: Instant, [ExtensionID])
-        case notExtended(LockID, ExtensionRefusal, [ExtensionID])
-        case lost(LockID, Loss)
-        case released(LockID)
+        case granted(SessionID, Grant)
+        case refused(SessionID, Refusal)
+        case extended(SessionID, until: Instant, [ExtensionID])
+        case notExtended(SessionID, ExtensionRefusal, [ExtensionID])
+        case lost(SessionID, Loss)
+        case released(SessionID)
         case closed
     }
 
@@ -71,7 +71,7 @@ final class Script {
         var clockOffset = Nanoseconds.seconds(1_700_000_000)
         var server: Server
         /// The latest dial beside the open connection.
-        var confirmation: ConnectionID? { isUp ? openDials.last : nil }
+        var primaryCheck: ConnectionID? { isUp ? openDials.last : nil }
     }
 
     /// What a node says about itself.
@@ -79,10 +79,10 @@ final class Script {
         /// Nil if it does not say who it is.
         var name: String?
         var isPromoted = false
-        var record: String?
+        var marker: String?
         var isReplica = false
         var evictionPolicy: String?
-        var replicas: NodeFacts.Replicas?
+        var replicas: ServerInfo.Replicas?
         var uptime: Nanoseconds?
     }
 
@@ -104,7 +104,7 @@ final class Script {
     /// For each release that was to leave something, whether a quorum keeps it.
     private(set) var isMinimumHoldLost = false
     /// The leases whose releases have found them gone.
-    private(set) var foundGone: [LockID] = []
+    private(set) var foundGone: [SessionID] = []
     /// The ends of validity of leases in doubt.
     private(set) var unconfirmedLeases: [Instant] = []
     /// How far the client's wall clock is ahead of its boot clock; nil if the shell does not read it.
@@ -112,9 +112,9 @@ final class Script {
     /// Whether several requests may listen to one channel.
     var sharesChannels = false
     /// Whether the automatic checks refuse every dial beside an open connection.
-    var refusesConfirmations = false
+    var refusesPrimaryChecks = false
     /// The dials that have begun beside an open connection.
-    private(set) var confirmations = 0
+    private(set) var primaryChecks = 0
     private(set) var rounds: [BroadcastID: NodeSet] = [:]
     private(set) var broadcasts = 0
     private var newsRead = 0
@@ -123,7 +123,7 @@ final class Script {
     /// Inputs that the engine will get together; nil outside ``together(_:)``.
     private var gathered: [Input]?
     private var nodes: [Node]
-    private var accounts: [LockID: Account] = [:]
+    private var accounts: [SessionID: Account] = [:]
     private var extensions: [ExtensionID: Int] = [:]
     /// What each admin request was answered; nil while it is under way.
     private var adminRequests: [[AdminRequest.Answers]?] = []
@@ -138,7 +138,7 @@ final class Script {
         engine = Engine(policy, reportsSteps: reports)
         generator = SplitMix64(seed: seed)
         nodes = (0..<policy.nodeCount).map {
-            Node(server: Server(name: "node-\($0)", record: "node-\($0) 1 empty 0", replicas: .init(following: 0)))
+            Node(server: Server(name: "node-\($0)", marker: "node-\($0) 1 empty 0", replicas: .init(following: 0)))
         }
         self.checks = checks
         self.seed = seed
@@ -150,8 +150,8 @@ final class Script {
     var isClosed: Bool { closedCount > 0 }
     var context: Context { Context(now: now, policy: engine.policy) }
 
-    func machine(of lock: LockID) -> LockMachine { session(of: lock).machine }
-    func session(of lock: LockID) -> LockSession { engine.requests.locks[Int(lock.index)] }
+    func machine(of id: SessionID) -> LockMachine { session(of: id).machine }
+    func session(of id: SessionID) -> LockSession { engine.sessions.table[Int(id.index)] }
 
     func complain(_ what: String) {
         Issue.record("\(what) (seed \(seed), at \(now.nanoseconds) ns)", sourceLocation: location)
@@ -168,58 +168,58 @@ extension Script {
         _ key: String = "resource", ttl: Nanoseconds = .seconds(10), wait: Nanoseconds = .zero, attempts: Int? = nil,
         autoRenew: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil,
         mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, workload: Workload = .request
-    ) -> LockID {
-        let lock = engine.newLock()!
-        accounts[lock] = Account()
+    ) -> SessionID {
+        let id = engine.newSession()!
+        accounts[id] = Account()
         var request = AcquireRequest(
             key: names.isEmpty ? [UInt8](key.utf8) : NameList.joined(names.map { [UInt8]($0.utf8) }), ttl: ttl,
             deadline: now + wait, maximumAttempts: attempts, autoRenew: autoRenew, maximumHold: maximumHold,
             minimumHold: minimumHold, mode: names.isEmpty ? mode : .several,
             wallClock: wallClock.map { WallClockReading(microseconds: $0, at: now) })
         request.workload = workload
-        handle(.acquire(lock, request))
-        return lock
+        handle(.acquire(id, request))
+        return id
     }
 
     /// Acquires, lets every node grant, and discards the news.
     func hold(
         ttl: Nanoseconds = .seconds(10), autoRenew: Bool = false, maximumHold: Nanoseconds? = nil
-    ) -> LockID {
-        let lock = acquire(ttl: ttl, autoRenew: autoRenew, maximumHold: maximumHold)
+    ) -> SessionID {
+        let id = acquire(ttl: ttl, autoRenew: autoRenew, maximumHold: maximumHold)
         for node in nodes.indices { reply(node, .granted) }
-        if accounts[lock]!.validUntil == nil { complain("the lock was not granted") }
+        if accounts[id]!.validUntil == nil { complain("the lock was not granted") }
         _ = takeAnswers()
-        return lock
+        return id
     }
 
     @discardableResult
-    func extend(_ lock: LockID, ttl: Nanoseconds = .seconds(10)) -> ExtensionID {
+    func extend(_ id: SessionID, ttl: Nanoseconds = .seconds(10)) -> ExtensionID {
         let caller = ExtensionID(number: UInt64(extensions.count + 1))
-        guard isLegal(lock) else { return caller }
+        guard isLegal(id) else { return caller }
         extensions[caller] = 0
-        handle(.extend(lock, caller, ttl: ttl))
+        handle(.extend(id, caller, ttl: ttl))
         return caller
     }
 
-    func release(_ lock: LockID) {
-        if isLegal(lock) { handle(.release(lock)) }
+    func release(_ id: SessionID) {
+        if isLegal(id) { handle(.release(id)) }
     }
 
-    func beginWork(_ lock: LockID) { handle(.beginWork(lock)) }
+    func beginWork(_ id: SessionID) { handle(.beginWork(id)) }
 
     /// Adopts a lease by its owner ID.
     @discardableResult
-    func adopt(_ ownerID: OwnerID, ttl: Nanoseconds = .seconds(10), fencingToken: Int64? = nil) -> LockID {
-        let lock = engine.newLock()!
-        accounts[lock] = Account()
+    func adopt(_ ownerID: OwnerID, ttl: Nanoseconds = .seconds(10), fencingToken: Int64? = nil) -> SessionID {
+        let id = engine.newSession()!
+        accounts[id] = Account()
         let request = AcquireRequest(key: [UInt8]("resource".utf8), ttl: ttl, deadline: now, maximumAttempts: 1)
-        handle(.adopt(lock, request, Adoption(ownerID, fencingToken: fencingToken)))
-        return lock
+        handle(.adopt(id, request, Adoption(ownerID, fencingToken: fencingToken)))
+        return id
     }
 
-    func detach(_ lock: LockID) { handle(.detach(lock)) }
+    func detach(_ id: SessionID) { handle(.detach(id)) }
 
-    func cancel(_ lock: LockID) { handle(.cancel(lock)) }
+    func cancel(_ id: SessionID) { handle(.cancel(id)) }
 
     /// Asks all nodes. Returns the number of the admin request.
     @discardableResult
@@ -234,9 +234,9 @@ extension Script {
     func shutdown() { handle(.shutdown) }
 
     /// Only a granted lock may be extended or released. Otherwise the engine traps and ends all tests.
-    private func isLegal(_ lock: LockID) -> Bool {
-        guard let account = accounts[lock], account.validUntil != nil || account.decided > 0 else {
-            complain("\(lock) is not held")
+    private func isLegal(_ id: SessionID) -> Bool {
+        guard let account = accounts[id], account.validUntil != nil || account.decided > 0 else {
+            complain("\(id) is not held")
             return false
         }
         return true
@@ -327,23 +327,23 @@ extension Script {
         guard let connection = nodes[node].openDials.last, !nodes[node].isUp else {
             return complain("node \(node) is not being dialled")
         }
-        if checks == .automatic, case .server(let facts) = handshake {
-            nodes[node].server.name = facts.name
-            nodes[node].server.record = facts.record
+        if checks == .automatic, case .server(let serverInfo) = handshake {
+            nodes[node].server.name = serverInfo.name
+            nodes[node].server.marker = serverInfo.marker
         }
         handle(.connected(node: node, connection, handshake ?? self.handshake(of: node)))
     }
 
     func handshake(of node: Int) -> Handshake {
         let server = nodes[node].server
-        var facts = NodeFacts(
+        var serverInfo = ServerInfo(
             name: server.name, incarnation: server.name.map { server.isPromoted ? $0 + "/promoted" : $0 },
             isReplica: server.isReplica,
-            clock: Nanoseconds(now.nanoseconds) + nodes[node].clockOffset, record: server.record)
-        facts.evictionPolicy = server.evictionPolicy
-        facts.replicas = server.replicas
-        facts.uptime = server.uptime
-        return .server(facts)
+            clock: Nanoseconds(now.nanoseconds) + nodes[node].clockOffset, marker: server.marker)
+        serverInfo.evictionPolicy = server.evictionPolicy
+        serverInfo.replicas = server.replicas
+        serverInfo.uptime = server.uptime
+        return .server(serverInfo)
     }
 
     subscript(server node: Int) -> Server {
@@ -351,16 +351,16 @@ extension Script {
         set { nodes[node].server = newValue }
     }
 
-    func isConfirming(_ node: Int) -> Bool { nodes[node].confirmation != nil }
+    func isConfirming(_ node: Int) -> Bool { nodes[node].primaryCheck != nil }
 
     /// The dial for a confirmation is identified, by default by the same server.
-    func answerConfirmation(_ node: Int, _ handshake: Handshake? = nil) {
-        guard let connection = nodes[node].confirmation else { return complain("node \(node) is not being confirmed") }
+    func answerPrimaryCheck(_ node: Int, _ handshake: Handshake? = nil) {
+        guard let connection = nodes[node].primaryCheck else { return complain("node \(node) is not being confirmed") }
         handle(.connected(node: node, connection, handshake ?? self.handshake(of: node)))
     }
 
-    func refuseConfirmation(_ node: Int, kind: Outage = .refused) {
-        guard let connection = nodes[node].confirmation else { return complain("node \(node) is not being confirmed") }
+    func refusePrimaryCheck(_ node: Int, kind: Outage = .refused) {
+        guard let connection = nodes[node].primaryCheck else { return complain("node \(node) is not being confirmed") }
         refuse(connection, of: node, kind: kind)
     }
 
@@ -377,8 +377,8 @@ extension Script {
                 connected(node)
             } else if let node = nodes.firstIndex(where: { !$0.unanswered.isEmpty }) {
                 serve(node)
-            } else if let node = nodes.firstIndex(where: { $0.confirmation != nil }) {
-                answerConfirmation(node)
+            } else if let node = nodes.firstIndex(where: { $0.primaryCheck != nil }) {
+                answerPrimaryCheck(node)
             } else if now < end {
                 advance(to: min(nextDeadline, end))
             } else {
@@ -513,9 +513,9 @@ extension Script {
         case .verb(let verb): return execute(verb, of: command, held, on: node)
         case .write, .ask(.value): return .granted
         case .ask(.identity): return .identity(handshake(of: node))
-        case .replaceRecord(let text, let old):
-            guard nodes[node].server.record == old else { return .refused() }
-            nodes[node].server.record = text
+        case .replaceMarker(let text, let old):
+            guard nodes[node].server.marker == old else { return .refused() }
+            nodes[node].server.marker = text
             return .granted
         case .ask(.clock): return .clock(microseconds: (now.nanoseconds + nodes[node].clockOffset.count) / 1_000)
         case .ask(.key):
@@ -653,7 +653,7 @@ extension Script {
     private func isAutomatic(_ command: Command) -> Bool {
         switch command.operation {
         case AdminRequest.trialWrite.commands[0].operation: false
-        case .ask(.clock), .ask(.identity), .replaceRecord: checks == .automatic
+        case .ask(.clock), .ask(.identity), .replaceMarker: checks == .automatic
         default: false
         }
     }
@@ -665,7 +665,7 @@ extension Script {
                 automaticAnswers += 1
                 reply(node, execute(command, on: node))
             } else if isConfirming(node) {
-                if refusesConfirmations { refuseConfirmation(node) } else { answerConfirmation(node) }
+                if refusesPrimaryChecks { refusePrimaryCheck(node) } else { answerPrimaryCheck(node) }
             }
         }
     }
@@ -678,7 +678,7 @@ extension Script {
 
     /// The check reads every request, so scripts with thousands of them are checked only when none is left.
     private func check() {
-        guard engine.requests.locks.count <= 200 || isClosed, let invariant = engine.check() else { return }
+        guard engine.sessions.table.count <= 200 || isClosed, let invariant = engine.check() else { return }
         complain("it does not hold that \(invariant.rawValue)")
     }
 
@@ -694,7 +694,7 @@ extension Script {
             forgetListener(node)
         case .dial(let node, let connection):
             nodes[node].openDials.append(connection)
-            if nodes[node].isUp { confirmations += 1 } else { nodes[node].dials += 1 }
+            if nodes[node].isUp { primaryChecks += 1 } else { nodes[node].dials += 1 }
         case .endDial(let node, let connection):
             removeDial(connection, of: node)
         case .select(let node, let connection):
@@ -760,47 +760,47 @@ extension Script {
 
     private func note(_ answer: CallerAnswer) {
         switch answer {
-        case .granted(let lock, let grant, _):
-            told.append(.granted(lock, grant))
-            accounts[lock]!.decided += 1
-            accounts[lock]!.validUntil = grant.validUntil
+        case .granted(let id, let grant, _):
+            told.append(.granted(id, grant))
+            accounts[id]!.decided += 1
+            accounts[id]!.validUntil = grant.validUntil
             if grant.validUntil <= now { complain("a lease was granted that is over") }
-        case .refused(let lock, let refusal):
-            told.append(.refused(lock, refusal))
-            accounts[lock]!.decided += 1
-        case .extended(let lock, let validUntil, let callers):
-            told.append(.extended(lock, until: validUntil, callers))
+        case .refused(let id, let refusal):
+            told.append(.refused(id, refusal))
+            accounts[id]!.decided += 1
+        case .extended(let id, let validUntil, let callers):
+            told.append(.extended(id, until: validUntil, callers))
             if validUntil <= now { complain("a lease was extended that is over") }
-            if validUntil < accounts[lock]!.validUntil! { complain("an extension made a lease shorter") }
-            if now >= accounts[lock]!.validUntil! { complain("a lapsed lease was brought back") }
-            accounts[lock]!.validUntil = validUntil
-            answered(callers, lock)
-        case .notExtended(let lock, let refusal, let callers):
-            told.append(.notExtended(lock, refusal, callers))
-            if refusal.reason == .lost, accounts[lock]!.lost == 0 {
+            if validUntil < accounts[id]!.validUntil! { complain("an extension made a lease shorter") }
+            if now >= accounts[id]!.validUntil! { complain("a lapsed lease was brought back") }
+            accounts[id]!.validUntil = validUntil
+            answered(callers, id)
+        case .notExtended(let id, let refusal, let callers):
+            told.append(.notExtended(id, refusal, callers))
+            if refusal.reason == .lost, accounts[id]!.lost == 0 {
                 complain("an extension is refused before the loss")
             }
-            answered(callers, lock)
-        case .validityReduced(let lock, let validUntil):
+            answered(callers, id)
+        case .validityReduced(let id, let validUntil):
             unconfirmedLeases.append(validUntil)
-            if accounts[lock]!.isOver { complain("a doubt about no lease") }
-            if validUntil > now { accounts[lock]!.validUntil = validUntil }
-        case .foundGone(let lock, _): foundGone.append(lock)
+            if accounts[id]!.isOver { complain("a doubt about no lease") }
+            if validUntil > now { accounts[id]!.validUntil = validUntil }
+        case .foundGone(let id, _): foundGone.append(id)
         case .minimumHoldNotKept: isMinimumHoldLost = true
-        case .lost(let lock, let loss):
-            told.append(.lost(lock, loss))
-            accounts[lock]!.lost += 1
-            if accounts[lock]!.lost > 1 || accounts[lock]!.released > 0 { complain("a loss out of turn") }
-            if loss.validUntil != accounts[lock]!.validUntil { complain("a loss of a lease that was never granted") }
-        case .released(let lock):
-            told.append(.released(lock))
-            accounts[lock]!.released += 1
-            if accounts[lock]!.validUntil == nil { complain("released, but never granted") }
-        case .detached(let lock, let isForgotten):
+        case .lost(let id, let loss):
+            told.append(.lost(id, loss))
+            accounts[id]!.lost += 1
+            if accounts[id]!.lost > 1 || accounts[id]!.released > 0 { complain("a loss out of turn") }
+            if loss.validUntil != accounts[id]!.validUntil { complain("a loss of a lease that was never granted") }
+        case .released(let id):
+            told.append(.released(id))
+            accounts[id]!.released += 1
+            if accounts[id]!.validUntil == nil { complain("released, but never granted") }
+        case .detached(let id, let isForgotten):
             // For its holder here, that is the end of the lease.
-            if isForgotten { accounts[lock]!.released += 1 }
-        case .stepsDown(let lock):
-            if !session(of: lock).request.isScoped { complain("a step down of a lease without a body") }
+            if isForgotten { accounts[id]!.released += 1 }
+        case .stepsDown(let id):
+            if !session(of: id).request.isScoped { complain("a step down of a lease without a body") }
         case .adminAnswered(let id, let answers):
             if adminRequests[Int(id.number)] != nil { complain("an admin request is answered twice") }
             if answers.count != nodes.count { complain("an admin request of \(answers.count) nodes") }
@@ -808,8 +808,8 @@ extension Script {
         }
     }
 
-    private func answered(_ callers: [ExtensionID], _ lock: LockID) {
-        if accounts[lock]!.released > 0, !callers.isEmpty, accounts[lock]!.validUntil == nil {
+    private func answered(_ callers: [ExtensionID], _ id: SessionID) {
+        if accounts[id]!.released > 0, !callers.isEmpty, accounts[id]!.validUntil == nil {
             complain("an extension of what was never granted")
         }
         for caller in callers { extensions[caller]! += 1 }
@@ -827,10 +827,10 @@ extension Script {
         if closedCount != 1 { complain("closed \(closedCount) times") }
         if nodes.contains(where: { !$0.openDials.isEmpty }) { complain("a dial is still open") }
         if !rounds.isEmpty { complain("\(rounds.count) rounds are still open") }
-        for (lock, account) in accounts {
-            if account.decided != 1 { complain("\(lock) got \(account.decided) answers") }
+        for (id, account) in accounts {
+            if account.decided != 1 { complain("\(id) got \(account.decided) answers") }
             let leases = account.validUntil == nil ? 0 : 1
-            if account.released != leases { complain("\(lock) was released \(account.released) times") }
+            if account.released != leases { complain("\(id) was released \(account.released) times") }
         }
         for (caller, count) in extensions where count != 1 { complain("\(caller) got \(count) answers") }
         if adminRequests.contains(where: { $0 == nil }) { complain("an admin request got no answer") }
@@ -868,14 +868,14 @@ extension Policy {
     }
 }
 
-extension NodeFacts.Replicas {
+extension ServerInfo.Replicas {
     /// For two minutes, only dials confirm such a server.
     static let lagging = Self(following: 0, lagging: 1)
 }
 
-extension NodeFacts {
+extension ServerInfo {
     /// A server that was declared empty.
     init(_ name: String, isReplica: Bool = false) {
-        self.init(name: name, incarnation: name, isReplica: isReplica, clock: .zero, record: "\(name) 1 empty 0")
+        self.init(name: name, incarnation: name, isReplica: isReplica, clock: .zero, marker: "\(name) 1 empty 0")
     }
 }

@@ -6,17 +6,17 @@ import Testing
 /// since. The holder's keys live for another minute, so only the script makes the waiter try again before that.
 func playWaiter(
     fallback: Nanoseconds = .seconds(3_000), wait: Nanoseconds = .seconds(100_000), attempts: Int? = nil,
-    wallClock: Int64? = nil, listening: Range<Int> = 0..<5, _ body: (Script, LockID) throws -> Void
+    wallClock: Int64? = nil, listening: Range<Int> = 0..<5, _ body: (Script, SessionID) throws -> Void
 ) rethrows {
     try play(nodes: 5) {
         $0.fallbackDelay = fallback
         $0.retryDelay = .seconds(1_000)
     } script: { script in
-        let lock = script.acquire(wait: wait, attempts: attempts, wallClock: wallClock)
+        let id = script.acquire(wait: wait, attempts: attempts, wallClock: wallClock)
         for _ in 1...3 { script.refuseAll() }
         for node in listening { script.listening(node) }
         for _ in 1...4 { script.refuseAll() }
-        try body(script, lock)
+        try body(script, id)
     }
 }
 
@@ -40,8 +40,8 @@ extension Script {
         (0..<nodeCount).map { node in sent(node).count(where: \.setsKey) }
     }
 
-    func isGranted(_ lock: LockID) -> Bool {
-        told.contains { if case .granted(lock, _) = $0 { true } else { false } }
+    func isGranted(_ id: SessionID) -> Bool {
+        told.contains { if case .granted(id, _) = $0 { true } else { false } }
     }
 
     /// How many reports are of this case, such as `vote`.
@@ -54,8 +54,8 @@ extension Script {
     }
 
     /// The refusal that the caller got; nil if it was not refused.
-    func refusal(of lock: LockID) -> Refusal? {
-        for case .refused(lock, let refusal) in told { return refusal }
+    func refusal(of id: SessionID) -> Refusal? {
+        for case .refused(id, let refusal) in told { return refusal }
         return nil
     }
 }

@@ -18,7 +18,7 @@ struct AliasTests {
     }
 
     private static func server(_ runID: String) -> Handshake {
-        .server(NodeFacts(runID))
+        .server(ServerInfo(runID))
     }
 
     private static func pairs(_ script: Script) -> [[Int]] {
@@ -242,7 +242,7 @@ struct AliasTests {
     @Test("nodes that do not identify their server keep their votes")
     func unknown() {
         Self.play(aliases: false) { script in
-            for node in 0..<3 { script.connected(node, .server(NodeFacts())) }
+            for node in 0..<3 { script.connected(node, .server(ServerInfo())) }
             script.advance(by: Self.recovery)
             script.acquire()
             for node in 0..<3 { #expect(script.sent(node).count == 1) }
@@ -253,7 +253,7 @@ struct AliasTests {
     func unknownLater() {
         Self.play { script in
             for _ in 1...2 {
-                Self.reconnect(script, 0, .server(NodeFacts()))
+                Self.reconnect(script, 0, .server(ServerInfo()))
                 script.advance(by: Self.recovery / 2)
             }
             #expect(script.isResponsive(1))

@@ -62,17 +62,17 @@ struct ClockCorrectionTests {
         }
     }
 
-    @Test("A gain of more than 3 s begins the ordinary quarantine, and is not stored in the node record")
+    @Test("A gain of more than 3 s begins the ordinary quarantine, and is not stored in the data-loss marker")
     func jump() {
         play { script in
             hold(script)
-            let record = script[server: 0].record
+            let marker = script[server: 0].marker
             gain(.milliseconds(3_001), script)
             #expect(script.engine.quarantine(of: 0, at: script.now)?.reason == .clockJumped(by: .milliseconds(3_001)))
             #expect(script.quarantineLeft == .seconds(3) && script.quarantineLeft(for: .job) == .seconds(36))
             #expect(!script.isGranted())
             script.run(for: .seconds(3))
-            #expect(script.isGranted() && script.inQuarantine == [0] && script[server: 0].record == record)
+            #expect(script.isGranted() && script.inQuarantine == [0] && script[server: 0].marker == marker)
         }
     }
 

@@ -17,7 +17,7 @@ struct ClockWatchTests {
         for node in 0..<script.nodeCount { script.serve(node) }
     }
 
-    private static func hold(_ script: Script, ttl: Nanoseconds = .seconds(10)) -> LockID {
+    private static func hold(_ script: Script, ttl: Nanoseconds = .seconds(10)) -> SessionID {
         let lock = script.acquire(ttl: ttl)
         settle(script)
         _ = script.takeAnswers()

@@ -26,18 +26,21 @@ final class NodeTrustTests {
 
     /// Shows the client a server whose clock agrees with its own.
     private func show(
-        _ server: String, record: String?, isHandshake: Bool = false, _ adjust: (inout NodeFacts) -> Void = { _ in }
+        _ server: String, marker: String?, isHandshake: Bool = false, _ adjust: (inout ServerInfo) -> Void = { _ in }
     ) {
-        var facts = NodeFacts(name: server, incarnation: server, clock: Nanoseconds(now.nanoseconds), record: record)
-        adjust(&facts)
-        inBatch { _ = trust.observe(facts, isHandshake: isHandshake, askedAt: now, into: &$0) }
+        var serverInfo = ServerInfo(
+            name: server, incarnation: server, clock: Nanoseconds(now.nanoseconds), marker: marker)
+        adjust(&serverInfo)
+        inBatch { _ = trust.observe(serverInfo, isHandshake: isHandshake, askedAt: now, into: &$0) }
     }
 
-    private func record(of server: String, _ cause: NodeRecord.Cause = .firstUse, id: UInt64 = 1, age: Int64 = 100)
+    private func marker(of server: String, _ cause: DataLossMarker.Cause = .firstUse, id: UInt64 = 1, age: Int64 = 100)
         -> String
     {
-        NodeRecord(incarnation: server, id: id, cause: cause, noticedAt: Nanoseconds(now.nanoseconds) - .seconds(age))
-            .description
+        DataLossMarker(
+            incarnation: server, id: id, cause: cause, noticedAt: Nanoseconds(now.nanoseconds) - .seconds(age)
+        )
+        .description
     }
 
     private func vote(for answer: Answer = .granted, to verb: Verb = .acquire(milliseconds: 1)) -> Vote {
@@ -45,86 +48,86 @@ final class NodeTrustTests {
         return trust.vote(for: answer, to: content, sentAt: now, at: Context(now: now, policy: policy))
     }
 
-    @Test("An unchanged server is not quarantined, even if its node record becomes unreadable")
+    @Test("An unchanged server is not quarantined, even if its data-loss marker becomes unreadable")
     func unchanged() {
-        show("a", record: record(of: "a"), isHandshake: true)
-        for isHandshake in [false, true] { show("a", record: nil, isHandshake: isHandshake) { $0.clock = nil } }
-        #expect(jobsWait == nil && trust.memory.changeSeenAt == .distantPast)
+        show("a", marker: marker(of: "a"), isHandshake: true)
+        for isHandshake in [false, true] { show("a", marker: nil, isHandshake: isHandshake) { $0.clock = nil } }
+        #expect(jobsWait == nil && trust.lossTracker.changeSeenAt == .distantPast)
     }
 
     @Test(
-        "A new connection counts as a loss of data if neither an incarnation nor a record can be compared",
+        "A new connection counts as a loss of data if neither an incarnation nor a marker can be compared",
         arguments: [
-            (NodeFacts(incarnation: "a"), NodeFacts()), (NodeFacts(), NodeFacts(incarnation: "a")),
-            (NodeFacts(clock: .zero, record: "a 1 empty 0"), NodeFacts()), (NodeFacts(), NodeFacts(clock: .zero)),
+            (ServerInfo(incarnation: "a"), ServerInfo()), (ServerInfo(), ServerInfo(incarnation: "a")),
+            (ServerInfo(clock: .zero, marker: "a 1 empty 0"), ServerInfo()), (ServerInfo(), ServerInfo(clock: .zero)),
         ])
-    func incomparable(before: NodeFacts, after: NodeFacts) {
-        for facts in [before, after] {
+    func incomparable(before: ServerInfo, after: ServerInfo) {
+        for serverInfo in [before, after] {
             advance(seconds: 100)
-            show("a", record: nil, isHandshake: true) { $0 = facts }
+            show("a", marker: nil, isHandshake: true) { $0 = serverInfo }
         }
         #expect(jobsWait == .seconds(36))
     }
 
-    @Test("A record that was stored and becomes unreadable begins no second quarantine")
-    func storedRecord() throws {
-        show("a", record: nil)
-        show("a", record: record(of: "a", id: try #require(trust.memory.proposedID), age: 0))
+    @Test("A marker that was stored and becomes unreadable begins no second quarantine")
+    func storedMarker() throws {
+        show("a", marker: nil)
+        show("a", marker: marker(of: "a", id: try #require(trust.lossTracker.proposedID), age: 0))
         advance(seconds: 3)
-        show("a", record: nil) { $0.clock = nil }
+        show("a", marker: nil) { $0.clock = nil }
         #expect(jobsWait == nil)
     }
 
     @Test(
-        "The quarantine begins again while the node keeps a stale record, unless this user may not replace it",
+        "The quarantine begins again while the node keeps a stale marker, unless this user may not replace it",
         arguments: [false, true])
-    func staleRecord(isDenied: Bool) {
-        let stale = record(of: "earlier")
-        show("a", record: stale)
+    func staleMarker(isDenied: Bool) {
+        let stale = marker(of: "earlier")
+        show("a", marker: stale)
         inBatch { trust.recordWriteError("no", isDenied: isDenied, into: &$0) }
         advance(seconds: 1)
-        show("a", record: stale)
+        show("a", marker: stale)
         #expect(jobsWait == .seconds(isDenied ? 35 : 36) && quarantineReports == 1)
     }
 
-    @Test("A record lengthens the quarantine only if another client wrote it, and only once", arguments: [false, true])
-    func laterRecord(isOwn: Bool) throws {
-        show("a", record: nil)
+    @Test("A marker lengthens the quarantine only if another client wrote it, and only once", arguments: [false, true])
+    func laterMarker(isOwn: Bool) throws {
+        show("a", marker: nil)
         advance(seconds: 1)
-        let id = try #require(trust.memory.proposedID)
-        let stored = record(of: "a", id: isOwn ? id : ~id, age: 0)
-        show("a", record: stored)
+        let id = try #require(trust.lossTracker.proposedID)
+        let stored = marker(of: "a", id: isOwn ? id : ~id, age: 0)
+        show("a", marker: stored)
         // A slow answer makes the record look younger.
         let clock = Nanoseconds(now.nanoseconds)
         advance(seconds: 1)
-        show("a", record: stored) { $0.clock = clock }
+        show("a", marker: stored) { $0.clock = clock }
         #expect(jobsWait == .seconds(isOwn ? 1 : 2))
     }
 
     @Test("A node that is known to be new needs no recovery")
     func declaredEmpty() {
-        show("a", record: record(of: "a", .declaredEmpty, age: 0))
-        #expect(trust.memory.recoveryEnd(for: .job, policy: policy) < now)
+        show("a", marker: marker(of: "a", .declaredEmpty, age: 0))
+        #expect(trust.lossTracker.recoveryEnd(for: .job, policy: policy) < now)
     }
 
     @Test("A quarantine is reported when it begins, begins again or gets worse")
     func reported() {
-        show("a", record: record(of: "earlier"))
+        show("a", marker: marker(of: "earlier"))
         advance(seconds: 1)
-        show("b", record: nil)
+        show("b", marker: nil)
         #expect(quarantineReports == 2)
         advance(seconds: 2)
         #expect(trust.endQuarantineIfOver(at: now) == false)
         advance(seconds: 1)
         #expect(trust.endQuarantineIfOver(at: now) == true)
-        show("b", record: record(of: "other"))
-        show("b", record: "restored")
+        show("b", marker: marker(of: "other"))
+        show("b", marker: "restored")
         #expect(quarantineReports == 4)
     }
 
     @Test("Only a node that refuses all writes has a quarantine without an end", arguments: [false, true])
     func writeError(isDenied: Bool) {
-        show("a", record: nil)
+        show("a", marker: nil)
         inBatch { trust.recordWriteError("no", isDenied: isDenied, into: &$0) }
         #expect(grantsCountFrom == (isDenied ? now + .seconds(3) : .distantFuture))
         #expect(isDenied ? vote().isQuarantined : vote() == .failed(.errorReply("no")))
@@ -136,7 +139,7 @@ final class NodeTrustTests {
 
     @Test("A clock jump does not shorten a quarantine")
     func jumpInQuarantine() {
-        show("a", record: "restored")
+        show("a", marker: "restored")
         for wall: Int64 in [0, 9] { inBatch { _ = trust.compareClock(.clock(.seconds(wall)), sentAt: now, into: &$0) } }
         #expect(grantsCountFrom == now + .seconds(36))
     }
@@ -154,42 +157,42 @@ final class NodeTrustTests {
         arguments: ["a", "b"], [false, true])
     func clock(server: String, quarantines: Bool) {
         settings.quarantines = quarantines
-        show("a", record: record(of: "a"))
+        show("a", marker: marker(of: "a"))
         trust.clock.recordSampleSent(at: now)
-        show(server, record: nil)
+        show(server, marker: nil)
         #expect((trust.clock.due == .distantPast) == (server == "b" && quarantines))
     }
 
-    @Test("Hidden facts are reported only if the quarantine needs them", arguments: [false, true])
+    @Test("Hidden server info is reported only if the quarantine needs it", arguments: [false, true])
     func hidden(quarantines: Bool) {
         settings.quarantines = quarantines
-        show("a", record: record(of: "a")) { $0.hidden = "no INFO" }
+        show("a", marker: marker(of: "a")) { $0.hidden = "no INFO" }
         #expect(reports.count == (quarantines ? 1 : 0))
     }
 
     @Test(
         "A server's identity is trusted for 2.5 s after connecting, or after a probe finds all replicas",
         arguments: [0, 2])
-    func confirmation(replicas: Int) {
+    func primaryCheck(replicas: Int) {
         func isCovered(after milliseconds: Int64) -> Bool {
-            trust.confirmation.covers(now + .milliseconds(milliseconds), on: 0, policy: policy)
+            trust.primaryCheck.covers(now + .milliseconds(milliseconds), on: 0, policy: policy)
         }
-        trust.confirmation.confirm(at: now)
+        trust.primaryCheck.confirm(at: now)
         #expect(isCovered(after: 2_500) && !isCovered(after: 2_501))
         advance(seconds: 5)
-        var facts = NodeFacts()
-        facts.replicas = .init(following: replicas)
-        trust.confirmation.observe(facts, askedAt: now)
+        var serverInfo = ServerInfo()
+        serverInfo.replicas = .init(following: replicas)
+        trust.primaryCheck.observe(serverInfo, askedAt: now)
         #expect(isCovered(after: 2_500) && !isCovered(after: 2_501))
-        #expect(trust.confirmation.due(overdueAt: .distantFuture, policy: policy) == now + .seconds(11))
+        #expect(trust.primaryCheck.due(overdueAt: .distantFuture, policy: policy) == now + .seconds(11))
         #expect(trust.hasReplicas == (replicas > 0))
     }
 
     @Test("A probe confirms no server that Sentinels may be replacing", arguments: [false, true])
     func sentinels(mayBeReplaced: Bool) {
-        trust.confirmation.confirm(at: now)
+        trust.primaryCheck.confirm(at: now)
         advance(seconds: 5)
-        show("a", record: record(of: "a")) { $0.mayBeReplaced = mayBeReplaced }
+        show("a", marker: marker(of: "a")) { $0.mayBeReplaced = mayBeReplaced }
         #expect(trust.isConfirmed(at: now, policy: policy) != mayBeReplaced)
     }
 }

@@ -39,11 +39,11 @@ struct QuarantineTests {
         "The quarantine's length depends on workload and server state, and later clients see the same end",
         arguments: [
             (Script.Server(name: "new"), 3, 3), (Script.Server(name: nil), 3, 3),
-            (Script.Server(name: "restarted", record: "a 1 empty 0"), 3, 36),
-            (Script.Server(name: "a", isPromoted: true, record: "a 1 empty 0"), 3, 36),
-            (Script.Server(name: nil, record: NodeRecord.deposed.description), 3, 36),
-            (Script.Server(name: "a", record: "restored"), 36, 36),
-            (Script.Server(name: "a", record: "a 1 empty 0"), 0, 0),
+            (Script.Server(name: "restarted", marker: "a 1 empty 0"), 3, 36),
+            (Script.Server(name: "a", isPromoted: true, marker: "a 1 empty 0"), 3, 36),
+            (Script.Server(name: nil, marker: DataLossMarker.deposed.description), 3, 36),
+            (Script.Server(name: "a", marker: "restored"), 36, 36),
+            (Script.Server(name: "a", marker: "a 1 empty 0"), 0, 0),
         ] as [(Script.Server, Int64, Int64)])
     func lengths(server: Script.Server, request: Int64, job: Int64) {
         var server = server
@@ -60,19 +60,19 @@ struct QuarantineTests {
         #expect(wait(at: &server, second: 1, for: .job) == 2)
     }
 
-    @Test("A record from the future, as after a clock that was set back, costs one quarantine")
-    func futureRecord() {
-        var server = Script.Server(name: "a", record: "a 1 first-use 9000000000000")
+    @Test("A marker from the future, as after a clock that was set back, costs one quarantine")
+    func futureMarker() {
+        var server = Script.Server(name: "a", marker: "a 1 first-use 9000000000000")
         #expect([0, 3].map { wait(at: &server, second: $0) } == [3, 0])
     }
 
     @Test(
         "A job waits 36 s if its client knew the old server, even if another client marked the node as new",
         arguments: [false, true])
-    func knownServer(isRecorded: Bool) {
+    func knownServer(isMarked: Bool) {
         Self.play { script in
             script.run(for: .seconds(1))
-            script.replace(0, by: Script.Server(name: "b", record: isRecorded ? "b 2 first-use 1700000002000" : nil))
+            script.replace(0, by: Script.Server(name: "b", marker: isMarked ? "b 2 first-use 1700000002000" : nil))
             let job = script.acquire(workload: .job)
             script.run(for: .seconds(35))
             #expect(script.isGranted() && !script.wasGranted(job))
@@ -90,7 +90,7 @@ struct QuarantineTests {
     func raisedTTL(workload: Workload, ttl: Int64, autoRenew: Bool, fixed: Int64?, wait: Int64) {
         let times = fixed.map { QuarantineTimes(all: .seconds($0)) } ?? .standard
         Self.play({ $0.quarantineTimes = times }) { script in
-            script[server: 0] = Script.Server(name: "restarted", record: "a 1 empty 0")
+            script[server: 0] = Script.Server(name: "restarted", marker: "a 1 empty 0")
             script.run()
             let lock = script.acquire(ttl: .seconds(ttl), autoRenew: autoRenew, workload: workload)
             script.run(for: .seconds(wait) - .milliseconds(1))
@@ -110,15 +110,15 @@ struct QuarantineTests {
         "The doctor sees what a new client's job waits for: the quarantine, then the recovery",
         arguments: [(2, .dataLoss(.firstUse)), (3, .recovering), (36, nil)] as [(Int64, Quarantine.Reason?)])
     func firstSight(age: Int64, reason: Quarantine.Reason?) {
-        let facts = NodeFacts(name: "a", incarnation: "a", clock: .seconds(age), record: "a 1 first-use 0")
-        let found = Quarantine.atFirstSight(of: facts, at: Instant(nanoseconds: 0), policy: Policy(nodes: 1))
+        let serverInfo = ServerInfo(name: "a", incarnation: "a", clock: .seconds(age), marker: "a 1 first-use 0")
+        let found = Quarantine.atFirstSight(of: serverInfo, at: Instant(nanoseconds: 0), policy: Policy(nodes: 1))
         #expect(found?.reason == reason)
     }
 
     @Test("Health shows no quorum during a long quarantine")
     func health() {
         Self.play { script in
-            script[server: 0].record = "restored"
+            script[server: 0].marker = "restored"
             script.run()
             #expect(!script.engine.health(at: script.now).hasQuorum)
         }
@@ -171,7 +171,7 @@ struct QuarantineTests {
     @Test("The node grants at the end of the quarantine, and not before; both are reported")
     func end() {
         Self.play { script in
-            script[server: 0].record = nil
+            script[server: 0].marker = nil
             script.run(for: Self.length - Nanoseconds(1))
             #expect(!script.isGranted() && !script.operations(0).contains(.verb(.acquire(milliseconds: 10_000))))
             script.run(for: Nanoseconds(1))
@@ -195,14 +195,14 @@ struct QuarantineTests {
         }
     }
 
-    @Test("A server that hides its run ID and node record is quarantined after each reconnect")
+    @Test("A server that hides its run ID and data-loss marker is quarantined after each reconnect")
     func blind() {
         Self.play { script in
-            var facts = NodeFacts()
-            facts.hidden = "INFO: NOPERM"
+            var serverInfo = ServerInfo()
+            serverInfo.hidden = "INFO: NOPERM"
             for _ in 1...2 {
                 while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
-                script.connected(0, .server(facts))
+                script.connected(0, .server(serverInfo))
                 #expect(script.quarantineLeft == Self.length)
                 script.advance(by: Self.length)
                 script.disconnect(0)
@@ -211,28 +211,28 @@ struct QuarantineTests {
         }
     }
 
-    @Test("An old node record does not prevent a quarantine if the client has used another server since")
+    @Test("An old data-loss marker does not prevent a quarantine if the client has used another server since")
     func otherServer() {
         Self.play { script in
             script.run(for: .seconds(30))
-            script.replace(0, by: Script.Server(name: "b", record: "b 1 empty 0"))
+            script.replace(0, by: Script.Server(name: "b", marker: "b 1 empty 0"))
             #expect(script.quarantineLeft == Self.length)
         }
     }
 
-    @Test("On etcd, a record from before the last probe does not prevent a quarantine")
+    @Test("On etcd, a marker from before the last probe does not prevent a quarantine")
     func otherEtcd() {
         RedlockCoreTests.play(nodes: 1, stores: [.etcd]) { script in
             script.run(for: .seconds(30))
             #expect(script.isGranted())
-            script.replace(0, by: Script.Server(name: "b", record: "b 1 empty 1700000010000"))
+            script.replace(0, by: Script.Server(name: "b", marker: "b 1 empty 1700000010000"))
             #expect(script.quarantineLeft == Self.length)
         }
     }
 
     @Test(
         "A change on an open connection is noticed before the vote that follows it",
-        arguments: [{ $0.record = nil }, { $0.isPromoted = true }] as [@Sendable (inout Script.Server) -> Void])
+        arguments: [{ $0.marker = nil }, { $0.isPromoted = true }] as [@Sendable (inout Script.Server) -> Void])
     func openConnection(change: @Sendable (inout Script.Server) -> Void) {
         Self.play { script in
             script.run(for: .seconds(1))
@@ -242,19 +242,19 @@ struct QuarantineTests {
         }
     }
 
-    @Test("If two clients race to write the node record, the loser adopts the winner's record")
+    @Test("If two clients race to write the data-loss marker, the loser adopts the winner's marker")
     func race() {
         Self.play { script in
             script[server: 0].isPromoted = true
             script.connected(0)
             let theirs = "node-0/promoted 7 restored 1700000001000"
-            script[server: 0].record = theirs
+            script[server: 0].marker = theirs
             script.serve(0)
-            #expect(script[server: 0].record == theirs && script.quarantineLeft == .seconds(36))
+            #expect(script[server: 0].marker == theirs && script.quarantineLeft == .seconds(36))
         }
     }
 
-    @Test("A client keeps its own quarantine if the node refuses the record, and says so")
+    @Test("A client keeps its own quarantine if the node refuses the marker, and says so")
     func recordDenied() {
         Self.play { script in
             script[server: 0].isPromoted = true
@@ -271,7 +271,7 @@ struct QuarantineTests {
     @Test("A server is probed before a command, at most once a second, and every second while a lease is held")
     func probeRate() {
         Self.play { script in
-            script[server: 0] = Script.Server(name: "a", record: "a 1 empty 0")
+            script[server: 0] = Script.Server(name: "a", marker: "a 1 empty 0")
             func probes() -> Int { script.operations(0).count { $0 == .ask(.identity) } }
             script.run(for: .seconds(30))
             #expect(probes() == 0)
@@ -292,7 +292,7 @@ struct QuarantineTests {
             let lock = script.acquire()
             for _ in 1...4 {
                 while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
-                script.connected(0, isReplica ? .server(NodeFacts("a", isReplica: true)) : .unfit(reason))
+                script.connected(0, isReplica ? .server(ServerInfo("a", isReplica: true)) : .unfit(reason))
             }
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.unreachable(reason))])
             #expect(script.takeAnswers() == [.refused(lock, refusal)] && script.sent(0).isEmpty)
@@ -304,9 +304,9 @@ struct QuarantineTests {
     @Test("A user who cannot detect restarts is denied, unless the quarantine is off", arguments: [false, true])
     func missingPermission(quarantines: Bool) {
         Self.play({ $0.quarantines = quarantines }) { script in
-            var facts = NodeFacts()
-            facts.missingPermission = "+info"
-            script.connected(0, .server(facts))
+            var serverInfo = ServerInfo()
+            serverInfo.missingPermission = "+info"
+            script.connected(0, .server(serverInfo))
             #expect(script.isUp(0) != quarantines && script.engine.nodes.denying(at: script.now).isEmpty != quarantines)
         }
     }
@@ -337,16 +337,16 @@ struct QuarantineTests {
     @Test("With the quarantine off, a node is sent nothing but locks and clock samples, and grants at once")
     func off() {
         Self.play({ $0.quarantines = false }) { script in
-            script[server: 0].record = nil
+            script[server: 0].marker = nil
             script.run(for: .seconds(5))
             #expect(script.isGranted() && script.operations(0).count { $0 != .ask(.clock) } == 2)
         }
     }
 
     @Test(
-        "An incomplete or malformed node record is rejected",
+        "An incomplete or malformed data-loss marker is rejected",
         arguments: ["", "a 1 empty", "a x empty 0", "a 1 empty 0 0", "a 1 other 0", "a 1 empty soon"])
-    func badRecord(text: String) { #expect(NodeRecord(text) == nil) }
+    func badMarker(text: String) { #expect(DataLossMarker(text) == nil) }
 }
 
 extension Script {
@@ -363,7 +363,9 @@ extension Script {
         engine.quarantine(of: 0, for: workload, at: now).map { $0.until - now } ?? .zero
     }
 
-    func wasGranted(_ lock: LockID) -> Bool { told.contains { if case .granted(lock, _) = $0 { true } else { false } } }
+    func wasGranted(_ lock: SessionID) -> Bool {
+        told.contains { if case .granted(lock, _) = $0 { true } else { false } }
+    }
 
     /// Whether a lock of another name is granted now. It is released again.
     func isGranted() -> Bool {

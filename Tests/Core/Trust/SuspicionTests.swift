@@ -5,7 +5,7 @@ import Testing
 
 @Suite("When a holder suspects a failover", .throttled(.computation))
 struct SuspicionTests {
-    typealias Replicas = NodeFacts.Replicas
+    typealias Replicas = ServerInfo.Replicas
 
     private func play(replicas: Replicas?, store: Capabilities = .redis, _ body: (Script) -> Void) {
         RedlockCoreTests.play(nodes: 1, stores: [store], connected: false) { script in
@@ -19,9 +19,9 @@ struct SuspicionTests {
 
     /// Lets 4 s pass. A client that suspects a failover dials at least twice in that time.
     private func suspects(_ script: Script) -> Bool {
-        let before = script.confirmations
+        let before = script.primaryChecks
         script.run(for: .seconds(4))
-        return script.confirmations - before >= 2
+        return script.primaryChecks - before >= 2
     }
 
     @Test(
@@ -30,7 +30,7 @@ struct SuspicionTests {
     func noReason(replicas: Replicas?, store: Capabilities) {
         play(replicas: replicas, store: store) { script in
             script.run(for: .seconds(160))
-            #expect(script.confirmations == 10)
+            #expect(script.primaryChecks == 10)
         }
     }
 
@@ -83,7 +83,7 @@ struct SuspicionTests {
     func failingDials() {
         play(replicas: Replicas(following: 1)) { script in
             script[server: 0].replicas = Replicas(following: 0)
-            script.refusesConfirmations = true
+            script.refusesPrimaryChecks = true
             script.run(for: .seconds(300))
             let lock = script.acquire("other")
             script.run(for: .seconds(10))

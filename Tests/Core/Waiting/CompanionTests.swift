@@ -20,7 +20,7 @@ struct CompanionTests {
     }
 
     @discardableResult
-    private func request(_ count: Int, _ mode: Mode, _ script: Script) -> [LockID] {
+    private func request(_ count: Int, _ mode: Mode, _ script: Script) -> [SessionID] {
         (0..<count).map { _ in script.acquire(wait: .seconds(5), mode: mode) }
     }
 

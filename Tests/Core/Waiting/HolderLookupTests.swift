@@ -84,7 +84,7 @@ struct HolderLookupTests {
     }
 
     /// Node 0 is in quarantine, and a request's first attempt has got this answer from the other nodes.
-    private func playMinority(answer: Answer, script: (Script, LockID) -> Void) {
+    private func playMinority(answer: Answer, script: (Script, SessionID) -> Void) {
         RedlockCoreTests.play { stage in
             stage.replace(0)
             let lock = stage.acquire(wait: .seconds(1))

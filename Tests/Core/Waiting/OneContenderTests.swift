@@ -7,7 +7,7 @@ import Testing
 /// Several requests of one process for the same resource contend as one, and are served in order.
 @Suite(.throttled(.computation))
 struct OneContenderTests {
-    private func isGranted(_ lock: LockID, _ script: Script) -> Bool {
+    private func isGranted(_ lock: SessionID, _ script: Script) -> Bool {
         script.told.contains { if case .granted(lock, _) = $0 { true } else { false } }
     }
 
@@ -207,11 +207,11 @@ struct OneContenderTests {
                 script.cancel(locks[4_999 - index])
             }
             #expect(script.takeAnswers().count == 10_000)
-            #expect(script.engine.requests.locks.count == 0)
+            #expect(script.engine.sessions.table.count == 0)
             for node in 0..<3 { #expect(script.asked[node] == 2) }
-            script.advance(by: Limits.contentionLinger)
-            #expect(script.engine.requests.waiting.counts.all == 0)
-            #expect(script.engine.requests.waiting.counts.listening == 0)
+            script.advance(by: Limits.localQueueLinger)
+            #expect(script.engine.sessions.localQueues.counts.all == 0)
+            #expect(script.engine.sessions.localQueues.counts.listening == 0)
         }
     }
 
@@ -220,9 +220,9 @@ struct OneContenderTests {
         play(nodes: 3) { script in
             let lock = script.hold()
             script.cancel(script.acquire(wait: .seconds(1)))
-            #expect(script.engine.requests.waiting.counts.all == 1)
+            #expect(script.engine.sessions.localQueues.counts.all == 1)
             script.release(lock)
-            #expect(script.engine.requests.waiting.counts.all == 0)
+            #expect(script.engine.sessions.localQueues.counts.all == 0)
         }
     }
 }
@@ -251,7 +251,7 @@ struct ResourceKeyTests {
 // MARK: - A process that waits for itself
 
 extension OneContenderTests {
-    private func refusal(of lock: LockID, _ script: Script) -> Refusal? {
+    private func refusal(of lock: SessionID, _ script: Script) -> Refusal? {
         for case .refused(lock, let refusal) in script.told { return refusal }
         return nil
     }

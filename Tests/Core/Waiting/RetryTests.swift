@@ -21,7 +21,7 @@ struct RetryTests {
     @Test(
         "The pause before a retry is between the delay and the delay with its jitter",
         arguments: 1...50 as ClosedRange<UInt64>)
-    func retryPause(seed: UInt64) throws {
+    func retryDelay(seed: UInt64) throws {
         try play(nodes: 1, seed: seed) {
             $0.retryDelay = .milliseconds(30)
             $0.retryJitter = .milliseconds(5)

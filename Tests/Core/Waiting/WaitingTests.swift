@@ -15,7 +15,7 @@ struct WaitingTests {
     private func waiting(
         nodes: Int = 3, remaining: Int64 = 60_000, mode: Mode = .exclusive,
         lists: [NodeSet] = [], _ adjust: (inout Settings) -> Void = { _ in },
-        _ body: (Script, LockID) throws -> Void
+        _ body: (Script, SessionID) throws -> Void
     ) rethrows {
         try play(nodes: nodes, lists: lists) {
             ($0.fallbackDelay, $0.retryDelay, $0.nodeTimeout) = (
@@ -231,15 +231,15 @@ struct WaitingTests {
         }
     }
 
-    @Test("A refusal says whether the lock is held, or reserved for a waiter", arguments: [Obstacle.holder, .waiter])
-    func trueRefusal(obstacle: Obstacle) {
+    @Test("A refusal says whether the lock is held, or reserved for a waiter", arguments: [Blocker.holder, .waiter])
+    func trueRefusal(blocker: Blocker) {
         play { script in
             let lock = script.acquire()
-            for _ in 1...2 { script.refuseAll { _ in .refused(obstacle, milliseconds: 60_000, ahead: 1) } }
+            for _ in 1...2 { script.refuseAll { _ in .refused(blocker, milliseconds: 60_000, ahead: 1) } }
             let refusal = script.refusal(of: lock)
             #expect(
                 refusal?.reason == .heldByAnother && refusal?.attempts == 2
-                    && refusal?.isReserved == (obstacle == .waiter))
+                    && refusal?.isReserved == (blocker == .waiter))
         }
     }
 
@@ -438,7 +438,7 @@ struct WaitingTests {
         waiting { script, lock in
             script.cancel(lock)
             for node in 0..<script.nodeCount { script.serve(node) }
-            script.advance(by: Limits.contentionLinger - Nanoseconds(1))
+            script.advance(by: Limits.localQueueLinger - Nanoseconds(1))
             #expect(script.subscriptions(0) == ["resource"])
             script.advance(by: Nanoseconds(1))
             #expect(script.subscriptions(0) == [])
@@ -476,10 +476,10 @@ struct WaitingTests {
     func reusedSubscription() {
         waiting { script, lock in
             script.cancel(lock)
-            script.advance(by: Limits.contentionLinger / 2)
+            script.advance(by: Limits.localQueueLinger / 2)
             script.acquire(wait: .seconds(60))
             #expect(script.operations(0).last == contend, "there is contention: it learns for how long")
-            script.advance(by: Limits.contentionLinger)
+            script.advance(by: Limits.localQueueLinger)
             #expect(script.subscriptions(0) == ["resource"])
             #expect(script.unsubscriptions(0) == 0)
         }
@@ -505,7 +505,7 @@ struct WaitingTests {
             for _ in 1...3 { script.refuseAll() }
             script.listening(0, confirming: false)
             script.cancel(first)
-            script.run(for: Limits.contentionLinger)
+            script.run(for: Limits.localQueueLinger)
             script.acquire("b", wait: .seconds(60))
             for _ in 1...3 { script.refuseAll() }
             script.push(0, .subscribed)

@@ -92,7 +92,7 @@ struct ConnectionTests {
             Issue.record("the server does not answer INFO")
             return
         }
-        #expect(keys.contains("db3:keys=2"), "the lock and the node record")
+        #expect(keys.contains("db3:keys=2"), "the lock and the data-loss marker")
         await lease.release()
         await redlock.shutdown()
         try await expectLock("redis://127.0.0.1:\(port)/1", refuses: ["redis://127.0.0.1:\(port)/99"])

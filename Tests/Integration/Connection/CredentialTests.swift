@@ -158,19 +158,19 @@ struct CredentialTests {
         let (address, user) = (try NodeAddress(cluster.urls[0]), Locked("default"))
         Self.setPassword("secret", on: cluster.nodes[0])
         try await onOwnThread {
-            let link = try BlockingLink {
-                RenewingLinks(
-                    StoreLinks.make(to: [address], loop: $0, identity: .anonymous),
+            let transport = try BlockingTransport {
+                CredentialRefresher(
+                    TransportFactory.make(to: [address], loop: $0, identity: .anonymous),
                     sources: [.closure { Secret(user: user.withLock { $0 }, password: "secret") }], loop: $0,
                     interval: .milliseconds(20))
             }
-            defer { link.end() }
-            func next() -> LinkEvent? { link.next(until: BootClock.nanoseconds + 60_000_000_000) }
+            defer { transport.end() }
+            func next() -> ConnectionEvent? { transport.next(until: BootClock.nanoseconds + 60_000_000_000) }
             guard case .connected = next() else { throw Unexpected() }
             user.withLock { $0 = "app" }
             var roundsLeft = 200
             while roundsLeft > 0 {
-                link.send([Command(asking: .clock)])
+                transport.send([Command(asking: .clock)])
                 guard case .answers(let answers) = next(), case .clock = answers[0] else { throw Unexpected() }
                 if String(describing: cluster.nodes[0].command("CLIENT", "LIST")).contains("user=app") {
                     roundsLeft -= 1
@@ -225,14 +225,14 @@ struct CredentialTests {
         let fetches = Locked(0)
         Self.setPassword("secret", on: server)
         server.command("CLIENT", "PAUSE", "1000")
-        let source = RenewingLinks.Source.closure {
+        let source = CredentialRefresher.Source.closure {
             Secret(user: fetches.withLock { exchange(&$0, with: 1) } == 0 ? "default" : "app", password: "secret")
         }
-        let link = try BlockingLink {
-            let links = StoreLinks.make(to: [address], loop: $0, identity: .anonymous)
-            return RenewingLinks(links, sources: [source], loop: $0, interval: .milliseconds(100))
+        let transport = try BlockingTransport {
+            let base = TransportFactory.make(to: [address], loop: $0, identity: .anonymous)
+            return CredentialRefresher(base, sources: [source], loop: $0, interval: .milliseconds(100))
         }
-        defer { link.end() }
+        defer { transport.end() }
         try await eventually("it has signed in again") {
             String(describing: server.command("CLIENT", "LIST")).contains("user=app")
         }

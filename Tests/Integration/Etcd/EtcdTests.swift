@@ -44,8 +44,8 @@ struct EtcdTests {
         func request(_ verb: Verb, leaseOf seconds: Int64) throws -> JSON {
             let id = EtcdLease.firstID(seconds: 30) + seconds
             try server.ask("/v3/lease/grant", request: .record(["ID": .string("\(id)"), "TTL": .string("\(seconds)")]))
-            let script = EtcdScript(Command(.verb(verb), key: [UInt8]("r".utf8), ownerID: OwnerID(number: 1)))
-            return script.request!(EtcdScript.Context(lease: id, revision: try server.transactionCount() ?? 0))
+            let script = EtcdCommandPlan(Command(.verb(verb), key: [UInt8]("r".utf8), ownerID: OwnerID(number: 1)))
+            return script.request!(EtcdCommandPlan.Context(lease: id, revision: try server.transactionCount() ?? 0))
         }
         try server.ask("/v3/kv/txn", request: try request(.acquire(milliseconds: 30_000), leaseOf: 100))
         let late = try request(.extend(milliseconds: 30_000), leaseOf: 200)

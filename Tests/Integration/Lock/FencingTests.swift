@@ -62,7 +62,7 @@ struct FencingTests {
     @Test("If nodes have a higher fencing counter, the token is raised above it", arguments: Store.all)
     func raised(on store: Store) async throws {
         let nodes = try await startNodes(on: store)
-        for node in nodes[1...] { node.setFencingNumber(of: "r", to: 3_000_000_000_000_000) }
+        for node in nodes[1...] { node.setFencingCounter(of: "r", to: 3_000_000_000_000_000) }
         let (redlock, events) = try fenced(nodes)
         let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .zero)
         #expect(lease.fencingTokenIfAny == 3_000_000_000_000_001)
@@ -110,7 +110,7 @@ struct FencingTests {
         arguments: badNumbers)
     func oneBadNumber(value: Int64, on store: Store) async throws {
         let nodes = try await startNodes(5, on: store)
-        nodes[0].setFencingNumber(of: "r", to: value)
+        nodes[0].setFencingCounter(of: "r", to: value)
         var last: Int64 = 0
         for _ in 0..<3 {
             // A new coordinator each time remembers nothing, like a new process.

@@ -135,7 +135,7 @@ struct QuarantineTests {
         #expect(events.events.count { $0.kind == .nodeEvicts } == 1)
     }
 
-    @Test("The node record's key, redlock:node, is refused as a lock name")
+    @Test("The data-loss marker's key, redlock:node, is refused as a lock name")
     func reservedName() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect("$RUN redlock:node -- true", exits: 64, saying: "redlock:node")

@@ -34,8 +34,8 @@ struct StoreIdentityTests {
     }
 
     @Test(
-        "A store without a record is quarantined, and `init` is too late once it is in use", arguments: OtherStore.all)
-    func withoutRecord(on store: OtherStore) async throws {
+        "A store without a marker is quarantined, and `init` is too late once it is in use", arguments: OtherStore.all)
+    func withoutMarker(on store: OtherStore) async throws {
         let server = try await store.start(isInitialized: false)
         #expect(
             try await Redlock.firstAnswer(of: server.url).contains(

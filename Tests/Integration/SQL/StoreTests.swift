@@ -299,7 +299,7 @@ struct SQLNodeTests {
         let calls: [PostgreSQLStatements.Name: String] = [
             .take: "(\(own), 1000, '')", .extend: "(\(own), 1000)", .shorten: "(\(own), 1000)", .raise: "(\(own), 7)",
             .state: "('resource')", .free: "(\(own), '', 0)", .holder: "('resource')", .number: "('resource')",
-            .facts: "",
+            .serverInfo: "",
         ]
         let refused = [(PostgreSQLStatements.Name.free, "('resource', 'mine', '', 0)")]
         for (statement, arguments) in calls.map({ ($0, $1) }) + refused {

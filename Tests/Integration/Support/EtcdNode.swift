@@ -68,7 +68,7 @@ extension EtcdServer: StoreServer {
         pair(EtcdKeys.counter([UInt8](key.utf8))).flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
     }
 
-    func setFencingNumber(of key: String, to number: Int64) {
+    func setFencingCounter(of key: String, to number: Int64) {
         setCounter(EtcdKeys.counter([UInt8](key.utf8)), number)
     }
 

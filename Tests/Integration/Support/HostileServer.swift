@@ -222,8 +222,8 @@ final class HostileServer: Sendable {
             unsafe gettimeofday(&now, nil)
             return "*2\r\n" + bulk("\(now.tv_sec)") + bulk("\(now.tv_usec)")
         }
-        guard command.contains(NodeRecord.name) else { return "+OK\r\n" }
-        return bulk(NodeRecord(incarnation: "\(port)", id: 1, cause: .declaredEmpty).description)
+        guard command.contains(DataLossMarker.name) else { return "+OK\r\n" }
+        return bulk(DataLossMarker(incarnation: "\(port)", id: 1, cause: .declaredEmpty).description)
     }
 
     /// A command begins with * and a number. No command of ours contains that anywhere else.

@@ -11,7 +11,7 @@ func initialize(_ urls: [String], keyPrefix: String = "", partitions: Int = 1) a
     let keySpaces = Partition.all(partitions).map { KeySpace(prefix: Array(keyPrefix.utf8), partition: $0) }
     try await onOwnThread {
         for url in urls {
-            for editor in try RecordEditor.all(of: NodeAddress(url), keySpaces: keySpaces, for: .locks) {
+            for editor in try MarkerEditor.all(of: NodeAddress(url), keySpaces: keySpaces, for: .locks) {
                 try editor.declareEmpty()
             }
         }

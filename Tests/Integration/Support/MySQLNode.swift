@@ -58,7 +58,7 @@ extension MySQLServer: SQLTestServer {
         return "other"
     }
 
-    func setFencingNumber(of key: String, to number: Int64) {
+    func setFencingCounter(of key: String, to number: Int64) {
         _ = try? administrate(
             """
             INSERT INTO redlock (resource, token, expires, number) VALUES (\(Self.literal(key)), '', '1970-01-01', \(number))

@@ -42,7 +42,7 @@ extension PostgreSQLServer: SQLTestServer {
         return "other"
     }
 
-    func setFencingNumber(of key: String, to number: Int64) {
+    func setFencingCounter(of key: String, to number: Int64) {
         _ = try? administrate(
             """
             INSERT INTO redlock (resource, token, expires, number) VALUES (\(Self.literal(key)), '', 'epoch', \(number))

@@ -32,7 +32,7 @@ extension SQLTestServer {
         _ = try? administrate("UPDATE redlock SET expires = '1970-01-01' WHERE resource = \(Self.literal(key))")
     }
 
-    func setLowWaterMark(to number: Int64) { setFencingNumber(of: "", to: number) }
+    func setLowWaterMark(to number: Int64) { setFencingCounter(of: "", to: number) }
 
     func deleteAll() { _ = try? administrate("DELETE FROM redlock WHERE resource <> ''") }
 

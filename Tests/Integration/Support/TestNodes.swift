@@ -64,7 +64,7 @@ protocol TestNode: Sendable {
 
     /// The fencing token of a lock; nil if there is none.
     func fencingCounter(of key: String) -> Int64?
-    func setFencingNumber(of key: String, to number: Int64)
+    func setFencingCounter(of key: String, to number: Int64)
     func forgetScripts()
     /// How many clients are subscribed to the channel of a key; nil if the server does not know it.
     func subscribers(to key: String) -> Int?
@@ -324,7 +324,7 @@ struct RedisNode: TestNode {
     func deleteAll() { server.command("FLUSHALL") }
 
     func fencingCounter(of key: String) -> Int64? { value(of: "{\(key)}:fencing").flatMap { Int64($0) } }
-    func setFencingNumber(of key: String, to number: Int64) {
+    func setFencingCounter(of key: String, to number: Int64) {
         server.command("SET", "{\(key)}:fencing", String(number))
     }
 
@@ -373,7 +373,7 @@ private struct MemoryNode: TestNode {
     func deleteAll() { node.deleteAllKeys() }
 
     func fencingCounter(of key: String) -> Int64? { node.fencingCounter(of: Resource(key)) }
-    func setFencingNumber(of key: String, to number: Int64) { node.setFencingNumber(of: Resource(key), to: number) }
+    func setFencingCounter(of key: String, to number: Int64) { node.setFencingCounter(of: Resource(key), to: number) }
     func forgetScripts() { node.forgetScripts() }
     func subscribers(to key: String) -> Int? { node.subscribers(to: Resource(key)) }
 

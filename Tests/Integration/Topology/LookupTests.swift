@@ -21,7 +21,7 @@ struct LookupTests {
     }
 
     private func find(by lookup: any Lookup, on loop: EventLoop) async throws -> Servers {
-        var result: Result<Servers, LinkFailure>?
+        var result: Result<Servers, ConnectionFailure>?
         try await loop.evaluate { lookup.start { result = $0 } }
         try await eventually("the lookup ends") { try await loop.evaluate { result != nil } }
         try await loop.evaluate { lookup.close() }
@@ -77,7 +77,7 @@ extension LookupTests {
         try await withClient { known, loop in
             known.informant = named.endpoint
             let lookup = try clusterLookup(at: [named], others: [other], known: known)
-            let failure = await #expect(throws: LinkFailure.self) { try await find(by: lookup, on: loop) }
+            let failure = await #expect(throws: ConnectionFailure.self) { try await find(by: lookup, on: loop) }
             #expect(failure?.kind == .denied)
         }
         #expect([named, other].map(\.connections.count) == [1, 1])
@@ -139,7 +139,7 @@ extension LookupTests {
         try await withClient { known, loop in
             for _ in 0..<Self.repetitions {
                 let lookup = try sentinelLookup(at: sentinels, known: known)
-                let failure = await #expect(throws: LinkFailure.self) { try await find(by: lookup, on: loop) }
+                let failure = await #expect(throws: ConnectionFailure.self) { try await find(by: lookup, on: loop) }
                 #expect(failure?.kind == (count == 2 ? .denied : .unreachable))
             }
         }

@@ -14,8 +14,8 @@ extension Answer {
     /// The answer without its time, and without what the model does not have: labels, revisions, the words of errors.
     var comparable: String {
         switch self {
-        case .refused(let obstacle, let remaining, let owner, let ahead):
-            return "refused(\(obstacle), \(remaining == nil ? "no time" : "a time"), \(owner), \(ahead))"
+        case .refused(let blocker, let remaining, let owner, let ahead):
+            return "refused(\(blocker), \(remaining == nil ? "no time" : "a time"), \(owner), \(ahead))"
         case .failed(let error): return "failed(\(error.kind))"
         case .clock: return "clock"
         case .key(let report):

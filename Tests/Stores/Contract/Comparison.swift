@@ -19,7 +19,7 @@ final class Comparison {
     private let subject: Subject
     private var random: SplitMix64
     /// Two clients that send commands, and one that listens.
-    private var links: [BlockingLink] = []
+    private var transports: [BlockingTransport] = []
     private var skew = Nanoseconds.zero
 
     private var story: Story
@@ -42,7 +42,7 @@ final class Comparison {
         try beginStory()
     }
 
-    deinit { for link in links { link.end() } }
+    deinit { for transport in transports { transport.end() } }
 
     private var wall: Nanoseconds { .microseconds(WallClock.microseconds) + skew }
 
@@ -84,7 +84,7 @@ final class Comparison {
         let (before, expiries) = (wall, story.expiries)
         let client = random.choose(0..<2)
         let commands = commands.map { story.send($0, from: client) }
-        let answers = try ask(commands, over: links[client])
+        let answers = try ask(commands, over: transports[client])
         let after = wall
         let expected = commands.map { story.execute($0, needsScript: true, at: before) }
         slowest = max(slowest, after - before)
@@ -107,7 +107,7 @@ final class Comparison {
                 "\(words): the server says \(real), and the model \(model)")
             log.append("\(words): \(real.comparable)")
             let name = command.verb.map { "\($0)" } ?? "\(command.operation)"
-            if case .refused(let obstacle, _, _, _) = real { seen.insert(String("\(obstacle)".prefix { $0 != "(" })) }
+            if case .refused(let blocker, _, _, _) = real { seen.insert(String("\(blocker)".prefix { $0 != "(" })) }
             seen.insert("\(name.prefix { $0 != "(" }) \(real.comparable.prefix { $0 != "(" })")
         }
         try hear(expected.flatMap(\.messages))
@@ -133,7 +133,7 @@ extension Comparison {
             let client = random.choose(0..<2)
             var open = story.nextCrowd(&random).map { story.send($0, from: client) }
             while !open.isEmpty {
-                let (before, answers) = (wall, try ask(open, over: links[client]))
+                let (before, answers) = (wall, try ask(open, over: transports[client]))
                 var again: [Command] = []
                 for (var command, real) in zip(open, answers) {
                     guard real.errorKind != .unknownScript || command.scriptMode == .source else {
@@ -201,33 +201,34 @@ extension Comparison {
 // MARK: - Links
 
 extension Comparison {
-    private func next(of link: BlockingLink) throws -> LinkEvent {
-        let event = link.next(until: BootClock.nanoseconds + 60_000_000_000)
-        if case .closed(let reason, _) = event { try require(false, "the link ended: \(reason)") }
-        try require(event != nil, "the server says nothing on link \(links.firstIndex { $0 === link } ?? -1)")
+    private func next(of transport: BlockingTransport) throws -> ConnectionEvent {
+        let event = transport.next(until: BootClock.nanoseconds + 60_000_000_000)
+        if case .closed(let reason, _) = event { try require(false, "the connection ended: \(reason)") }
+        try require(
+            event != nil, "the server says nothing on connection \(transports.firstIndex { $0 === transport } ?? -1)")
         return event!
     }
 
     private func connect() throws {
-        for link in links { link.end() }
-        links = try [Redlock.Configuration().holder.identity, .anonymous, .anonymous].enumerated().map {
+        for transport in transports { transport.end() }
+        transports = try [Redlock.Configuration().holder.identity, .anonymous, .anonymous].enumerated().map {
             index, identity in
-            try BlockingLink(isListener: index == 2) { subject.makeLinks($0, identity) }
+            try BlockingTransport(isListener: index == 2) { subject.makeTransport($0, identity) }
         }
-        guard case .connected(.server(let facts)) = try links.map(next)[0],
-            case .identity(.server(let again)) = try ask([Command(asking: .identity)], over: links[1])[0]
+        guard case .connected(.server(let serverInfo)) = try transports.map(next)[0],
+            case .identity(.server(let again)) = try ask([Command(asking: .identity)], over: transports[1])[0]
         else { return try require(false, "the server does not say what it is") }
         try require(
-            again.name == facts.name && again.incarnation == facts.incarnation && again.incarnation != nil
+            again.name == serverInfo.name && again.incarnation == serverInfo.incarnation && again.incarnation != nil
                 && !again.isReplica,
-            "\(facts), and then \(again)")
+            "\(serverInfo), and then \(again)")
     }
 
-    private func ask(_ commands: [Command], over link: BlockingLink) throws -> [Answer] {
-        link.send(commands)
+    private func ask(_ commands: [Command], over transport: BlockingTransport) throws -> [Answer] {
+        transport.send(commands)
         var answers: [Answer] = []
         while answers.count < commands.count {
-            if case .answers(let more) = try next(of: link) { answers += more }
+            if case .answers(let more) = try next(of: transport) { answers += more }
         }
         try require(answers.count == commands.count, "\(answers.count) answers to \(commands.count) commands")
         return answers
@@ -237,9 +238,9 @@ extension Comparison {
         guard subject.capabilities.hasChannels else { return }
         // Redis 8.8 takes no subscription while it is out of memory.
         setOutOfMemory(false)
-        links[2].subscribe(to: story.names[0])
+        transports[2].subscribe(to: story.names[0])
         while true {
-            if case .pushes(let pushes) = try next(of: links[2]), pushes.contains(.subscribed) { return }
+            if case .pushes(let pushes) = try next(of: transports[2]), pushes.contains(.subscribed) { return }
         }
     }
 
@@ -250,7 +251,7 @@ extension Comparison {
         let expected = messages.filter { distinct.insert($0).inserted || subject.capabilities != .postgreSQL }
         var heard: [Channel.Message] = []
         while heard.count < expected.count {
-            guard case .pushes(let pushes) = try next(of: links[2]) else { continue }
+            guard case .pushes(let pushes) = try next(of: transports[2]) else { continue }
             for case .message(let message, story.names[0]) in pushes { heard.append(message) }
         }
         try require(heard == expected, "the subscriber hears \(heard), and by the model \(expected)")

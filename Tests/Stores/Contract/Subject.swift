@@ -13,7 +13,7 @@ import Testing
 /// A server that is compared with the model, and what can be done to it.
 struct Subject {
     let capabilities: Capabilities
-    let makeLinks: (EventLoop, ClientIdentity) -> any NodeLinks
+    let makeTransport: (EventLoop, ClientIdentity) -> any Transport
     /// Kills the server, and starts it on its data.
     let restart: () throws -> Void
     /// Sets its wall clock ahead by this time; nil if its keys do not end by that clock.
@@ -66,7 +66,7 @@ enum Product: CaseIterable, Sendable {
 extension Subject {
     fileprivate init(_ nodes: InMemoryNodes) {
         capabilities = .redis
-        makeLinks = { InMemoryLinks(to: nodes, loop: $0, label: $1.label) }
+        makeTransport = { InMemoryTransport(to: nodes, loop: $0, label: $1.label) }
         restart = nodes[0].restart
         setClock = { nodes[0].setClock(ahead: .nanoseconds($0.count)) }
         setOutOfMemory = { $0 ? nodes[0].refuse(with: "OOM") : nodes[0].accept() }
@@ -75,7 +75,7 @@ extension Subject {
     private init(url: String, clock: ClockControl, restart: @escaping () throws -> Void) throws {
         let address = try NodeAddress(url)
         capabilities = address.store.capabilities
-        makeLinks = { StoreLinks.make(to: [address], loop: $0, identity: $1) }
+        makeTransport = { TransportFactory.make(to: [address], loop: $0, identity: $1) }
         self.restart = restart
         if capabilities.hasWallClock { setClock = { clock.jump(by: $0.count) } }
     }

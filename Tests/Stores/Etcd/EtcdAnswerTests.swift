@@ -87,9 +87,9 @@ struct EtcdAnswerTests {
 
     @Test("A malformed transaction result never grants a lock", arguments: operations)
     func strangeResults(operation: Command.Operation) {
-        let script = EtcdScript(Command(operation, key: [1], ownerID: Self.ownerID))
+        let plan = EtcdCommandPlan(Command(operation, key: [1], ownerID: Self.ownerID))
         for result in Self.strange {
-            guard case .answer(let answer) = script.outcome(result, 0) else { continue }
+            guard case .answer(let answer) = plan.outcome(result, 0) else { continue }
             #expect(answer.vote != .granted, "\(result.compact)")
         }
     }

@@ -34,7 +34,7 @@ private struct Wire {
     /// Returns the number of the command.
     @discardableResult
     mutating func give(_ operation: Command.Operation, _ key: UInt8, ownerID: OwnerID = ownerID) -> Int {
-        queue.take(EtcdScript(Command(operation, key: [key], ownerID: ownerID)), at: now * 1_000_000)
+        queue.take(EtcdCommandPlan(Command(operation, key: [key], ownerID: ownerID)), at: now * 1_000_000)
         givenAt.append(now)
         return givenAt.count - 1
     }
@@ -88,7 +88,7 @@ private struct Wire {
     }
 }
 
-@Suite("The commands of a link to etcd", .throttled(.computation))
+@Suite("The commands of a connection to etcd", .throttled(.computation))
 struct EtcdQueueTests {
     private let acquire = Command.Operation.verb(.acquire(milliseconds: 10_000))
     private let extend = Command.Operation.verb(.extend(milliseconds: 10_000))

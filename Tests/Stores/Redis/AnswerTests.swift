@@ -29,7 +29,7 @@ struct AnswerTests {
     @Test("A write of a record counts only if the server confirms it")
     func records() {
         let write = Command.Operation.write(VersionedValue(version: 1, text: "a"), milliseconds: nil)
-        let replace = Command.Operation.replaceRecord("a", insteadOf: nil)
+        let replace = Command.Operation.replaceMarker("a", insteadOf: nil)
         let replies: [Reply] = [.ok, .integer(1), .integer(0), .null, .error("OOM x")]
         #expect(replies.filter { $0.vote(on: write) == .granted } == [.ok])
         #expect(replies.filter { $0.vote(on: replace) == .granted } == [.integer(1)])

@@ -62,7 +62,7 @@ struct TopologyTests {
     @Test("A missing partition count is accepted only if the client did not try to store its own")
     func missingCount() {
         #expect(PartitionCheck.verdict(.success([.null]), keys: KeySpace()) == .same)
-        let failure = LinkFailure("key redlock:partitions: OOM", kind: .notReady)
+        let failure = ConnectionFailure("key redlock:partitions: OOM", kind: .notReady)
         #expect(PartitionCheck.verdict(.success([.error("OOM"), .null]), keys: KeySpace()) == .unknown(failure))
     }
 
@@ -88,7 +88,7 @@ struct TopologyTests {
         ]
         let map = try SlotMap(.list(entries + [range(2, 3, (.text("a"), 1))]), from: sender)
         #expect(map.owner(of: 0) == nil && map.owner(of: 2) != nil)
-        #expect(throws: LinkFailure.self) { try SlotMap(.ok, from: sender) }
+        #expect(throws: ConnectionFailure.self) { try SlotMap(.ok, from: sender) }
     }
 
     @Test("Topology lookups are rate-limited per second")

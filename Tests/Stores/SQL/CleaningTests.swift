@@ -21,14 +21,14 @@ struct CleaningTests {
     }
 
     @Test("A failed clean-up is followed by a pause, and then by at most two clean-ups in a row")
-    func pause() {
+    func retryDelay() {
         var cleaning = Cleaning()
         cleaning.recordWrite([1])
         let place = cleaning.begin(isIdle: true, at: 0)
         cleaning.fail(at: 0)
         for _ in 0..<10_000 { cleaning.recordWrite([2]) }
-        #expect(cleaning.begin(isIdle: true, at: Cleaning.pause - 1) == nil)
-        #expect((0..<3).map { _ in cleaning.begin(isIdle: false, at: Cleaning.pause) } == [place, place, nil])
+        #expect(cleaning.begin(isIdle: true, at: Cleaning.retryDelay - 1) == nil)
+        #expect((0..<3).map { _ in cleaning.begin(isIdle: false, at: Cleaning.retryDelay) } == [place, place, nil])
     }
 
     @Test("A client that is never idle scans two rows for clean-up per key that it writes")

@@ -10,8 +10,8 @@ import Testing
 struct SQLBatchTests {
     private static let ownerID = OwnerID(number: 7)
 
-    private static func script(_ operation: Command.Operation, _ key: String) -> SQLScript {
-        SQLScript(
+    private static func plan(_ operation: Command.Operation, _ key: String) -> SQLCommandPlan {
+        SQLCommandPlan(
             Command(operation, key: [UInt8](key.utf8), ownerID: ownerID), of: .postgreSQL)
     }
 
@@ -33,7 +33,7 @@ struct SQLBatchTests {
 
     /// Takes whose common statement has failed.
     private static func apart(_ keys: [String]) -> SQLBatch {
-        var batch = SQLBatch(keys.map { Self.script(.verb(.acquire(milliseconds: 9)), $0) })
+        var batch = SQLBatch(keys.map { Self.plan(.verb(.acquire(milliseconds: 9)), $0) })
         #expect(Self.keys(batch) == [keys.joined()])
         batch.recordFailure(SQLFailure(scope: .statement, statement: 0, reason: "one of them"))
         #expect(Self.keys(batch) == keys)
@@ -43,8 +43,8 @@ struct SQLBatchTests {
     @Test("Statements are sorted by key, neighbours are joined, and a release still follows its SET")
     func order() {
         var batch = SQLBatch([
-            Self.script(.verb(.acquire(milliseconds: 9)), "b"), Self.script(.verb(.release()), "b"),
-            Self.script(.verb(.acquire(milliseconds: 9)), "a"),
+            Self.plan(.verb(.acquire(milliseconds: 9)), "b"), Self.plan(.verb(.release()), "b"),
+            Self.plan(.verb(.acquire(milliseconds: 9)), "a"),
         ])
         #expect(Self.keys(batch) == ["ab", "b"])
         let holders = ["62", "\(Self.ownerID)", "0", "61", "\(OwnerID(number: 8))", "0"]
@@ -57,7 +57,7 @@ struct SQLBatchTests {
     @Test("No statement is joined across another one")
     func neighbours() {
         let verbs: [Verb] = [.release(), .acquire(milliseconds: 9), .acquire(milliseconds: 9, .contended), .release()]
-        let batch = SQLBatch(zip(verbs, ["a", "b", "c", "d"]).map { Self.script(.verb($0), $1) })
+        let batch = SQLBatch(zip(verbs, ["a", "b", "c", "d"]).map { Self.plan(.verb($0), $1) })
         #expect(Self.keys(batch) == ["ab", "c", "d"])
     }
 
@@ -85,14 +85,14 @@ struct SQLBatchTests {
     @Test("A release waits for a locked row three more times, and other commands do not")
     func lockedRow() {
         let failure = SQLFailure(scope: .briefWait, statement: 0, reason: "locked")
-        var batch = SQLBatch([Self.script(.verb(.release()), "a")])
+        var batch = SQLBatch([Self.plan(.verb(.release()), "a")])
         for _ in 1...3 {
             batch.recordFailure(failure)
             #expect(Self.keys(batch) == ["a"])
         }
         batch.recordFailure(failure)
         #expect(batch.result == [.failed(.other, "locked")])
-        batch = SQLBatch([Self.script(.verb(.extend(milliseconds: 9)), "a")])
+        batch = SQLBatch([Self.plan(.verb(.extend(milliseconds: 9)), "a")])
         batch.recordFailure(failure)
         #expect(batch.result == [.failed(.other, "locked")])
     }
@@ -106,7 +106,7 @@ struct SQLBatchTests {
                 update, SQLResult(row: ["\(Self.ownerID)", "\(left)", "0"]),
             ]
         }
-        let fresh = SQLBatch([Self.script(.verb(verb), "a")])
+        let fresh = SQLBatch([Self.plan(.verb(verb), "a")])
         var batch = fresh
         batch.recordSuccess(results(Self.none, left: 9))
         #expect(batch.statements == fresh.statements)
@@ -129,7 +129,7 @@ struct SQLBatchTests {
 
     @Test("An acquire that races with another client is retried, and then reports the key as held for 5 ms")
     func undecided() {
-        var batch = SQLBatch(["a", "b"].map { Self.script(.verb(.acquire(milliseconds: 9, .contended)), $0) })
+        var batch = SQLBatch(["a", "b"].map { Self.plan(.verb(.acquire(milliseconds: 9, .contended)), $0) })
         batch.recordSuccess([Self.none, Self.none, Self.changed, Self.none])
         for _ in 1...2 {
             #expect(Self.keys(batch) == ["a"])
@@ -143,7 +143,7 @@ struct SQLBatchTests {
     @Test("An acquire is not retried if its release is in the same batch, because the key would leak")
     func undecidedAndReleased() {
         var batch = SQLBatch([
-            Self.script(.verb(.acquire(milliseconds: 9, .contended)), "a"), Self.script(.verb(.release()), "a"),
+            Self.plan(.verb(.acquire(milliseconds: 9, .contended)), "a"), Self.plan(.verb(.release()), "a"),
         ])
         batch.recordSuccess([Self.none, Self.none, Self.none])
         #expect(batch.result == [.refused(milliseconds: 5), .missing])

@@ -20,7 +20,7 @@ struct BoundedQuarantine: Monitor {
             else { return }
             // A client that was still on a deposed primary knows of later locks, and starts the quarantine again.
             findings.expect(
-                end <= start + run.options.longestQuarantine + SimulationOptions.confirmationLifetime, .recovery,
+                end <= start + run.options.longestQuarantine + SimulationOptions.primaryCheckLifetime, .recovery,
                 else:
                     "a new process of \(client: client) waits for \(node: node) until \(Format.seconds(end)), longer than one quarantine"
             )

@@ -14,7 +14,7 @@ struct Deadlines: Monitor {
             let grace =
                 (options.nodeTimeout + options.fallbackDelay) * Int64(Limits.splitVotes) + options.ttl + Format.second
             for (index, caller) in run.callers.enumerated() where run.clients[caller.client].isRunning {
-                let dueAt = caller.request.deadline + Nanoseconds(grace + longestInterruption(in: run))
+                let dueAt = caller.request.deadline + Nanoseconds(grace + longestOutage(in: run))
                 findings.expect(
                     caller.phase != .waiting || run.time(of: caller.client) <= dueAt, .answers,
                     else:
@@ -30,7 +30,7 @@ struct Deadlines: Monitor {
     }
 
     /// The wait of a request stands still for one stall or reconnect and one quarantine.
-    private func longestInterruption(in run: RunState) -> Int64 {
+    private func longestOutage(in run: RunState) -> Int64 {
         let options = run.options
         let isDisturbed = run.anyFault.last >= 0 || !run.clockRatesAgree
         return options.longestDial
@@ -45,7 +45,7 @@ struct Deadlines: Monitor {
         guard dueAt < run.now, client.faults.isQuiet(since: dueAt) else { return }
         // The first attempt of a process waits for its connections, by a clock that may have been stopped.
         var bound =
-            max((client.beganOnClock - deadline).count + options.longestDial, 0) + longestInterruption(in: run)
+            max((client.beganOnClock - deadline).count + options.longestDial, 0) + longestOutage(in: run)
         // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
         if options.toleratesAmnesia, run.anyFault.last >= 0 { bound += 2 * options.longestDial }
         let late = (run.time(of: caller.client) - deadline).count

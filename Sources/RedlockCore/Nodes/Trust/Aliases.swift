@@ -35,7 +35,7 @@ extension [Node] {
     }
 }
 
-/// The servers that answered at one node's address, now and recently, by ``NodeFacts/name``.
+/// The servers that answered at one node's address, now and recently, by ``ServerInfo/name``.
 ///
 /// Two URLs may lead to the same server, whose crash would then erase two votes. The rule: *nodes that share a server have one vote
 /// between them.* A node remembers its former servers for the recovery time, because their grants may still be part of a quorum.

@@ -1,13 +1,13 @@
 /// Which commands a node is sent while it may have lost locks, and which of its answers count.
 ///
-/// A node grants no new lock in the quarantine that follows a loss of data (``NodeMemory``) or a jump of its clock (``ClockWatch``). Its
+/// A node grants no new lock in the quarantine that follows a loss of data (``DataLossTracker``) or a jump of its clock (``ClockWatch``). Its
 /// renewals always count, unless it is an ``Alias`` of another node.
 struct NodeTrust: Sendable {
     /// Its index in the list.
     let node: Int
     /// Which server it is, and whether it may have lost locks.
-    private(set) var memory = NodeMemory()
-    var confirmation = Confirmation()
+    private(set) var lossTracker = DataLossTracker()
+    var primaryCheck = PrimaryCheck()
     var clock = ClockWatch()
     var veto = VetoTimeout()
     /// The servers that its address led to lately.
@@ -24,13 +24,13 @@ struct NodeTrust: Sendable {
     init(node: Int) { self.node = node }
 
     /// Whether the node has listed a replica that was not given up since.
-    var hasReplicas: Bool { confirmation.replicas.expected > 0 }
+    var hasReplicas: Bool { primaryCheck.replicas.expected > 0 }
 
-    func needsConfirmation(_ policy: Policy) -> Bool { policy.needingConfirmation.contains(node) }
+    func needsPrimaryCheck(_ policy: Policy) -> Bool { policy.needingPrimaryCheck.contains(node) }
 
     /// Whether a vote counts in a round that has begun by this instant.
     func isConfirmed(at instant: Instant, policy: Policy) -> Bool {
-        confirmation.covers(instant, on: node, policy: policy) || !needsConfirmation(policy)
+        primaryCheck.covers(instant, on: node, policy: policy) || !needsPrimaryCheck(policy)
     }
 
     var aliasEnd: Instant { alias?.until ?? .distantFuture }
@@ -47,7 +47,7 @@ struct NodeTrust: Sendable {
 
     /// Why the node grants no new lock at this instant; nil if it does.
     func quarantine(for workload: Workload, at instant: Instant, policy: Policy) -> Quarantine? {
-        let afterLoss = memory.quarantine(for: workload, policy: policy)
+        let afterLoss = lossTracker.quarantine(for: workload, policy: policy)
         let afterJump = Quarantine(
             .clockJumped(by: clockJump.gain), since: clockJump.seenAt,
             until: clockJump.seenAt + policy.times.length(after: .lostData, for: workload))
@@ -61,7 +61,7 @@ struct NodeTrust: Sendable {
         guard let quarantine = quarantine(for: workload, at: context.now, policy: context.policy) else {
             return .distantPast
         }
-        return memory.writeError == nil ? quarantine.until : .distantFuture
+        return lossTracker.writeError == nil ? quarantine.until : .distantFuture
     }
 
     /// Why the node's grant of this command would not count, so that it is not sent; nil if it would.
@@ -73,11 +73,11 @@ struct NodeTrust: Sendable {
     {
         let policy = context.policy
         if let alias { return .sameServer(as: alias.first) }
-        let hasLostData = sentAt < memory.loss.quarantineEnd(for: content.workload, policy: policy)
+        let hasLostData = sentAt < lossTracker.loss.quarantineEnd(for: content.workload, policy: policy)
         guard content.command.isAcquire || content.isOptionalRepair && hasLostData,
             let quarantine = quarantine(for: content.workload, at: sentAt, policy: policy)
         else { return nil }
-        return memory.writeError.map { .errorReply($0) } ?? .quarantined(quarantine, at: context.now)
+        return lossTracker.writeError.map { .errorReply($0) } ?? .quarantined(quarantine, at: context.now)
     }
 
     /// What an answer counts as. A grant does not count if it was requested before the quarantine ended. Every node is believed
@@ -91,7 +91,9 @@ struct NodeTrust: Sendable {
         // The server confirms the release under its other name.
         if case .verb(.release) = operation { return alias.map { .failed(.sameServer(as: $0.first)) } ?? vote }
         // The quarantine has not begun while the node refuses its record. The next probe begins it.
-        if let error = memory.writeError, content.command.isAcquire, vote.isOurs { return .failed(.errorReply(error)) }
+        if let error = lossTracker.writeError, content.command.isAcquire, vote.isOurs {
+            return .failed(.errorReply(error))
+        }
         guard let failure = reasonNotToCount(content, sentAt: sentAt, at: context),
             vote.isOurs
         else {
@@ -101,35 +103,35 @@ struct NodeTrust: Sendable {
     }
 
     /// Takes the facts of a handshake or a probe, and reports what is new. Returns the command that stores the node's record.
-    mutating func observe(_ facts: NodeFacts, isHandshake: Bool, askedAt: Instant, into batch: inout Batch) -> Command?
+    mutating func observe(_ info: ServerInfo, isHandshake: Bool, askedAt: Instant, into batch: inout Batch) -> Command?
     {
-        let before = memory
-        let record = memory.observe(
-            facts, isHandshake: isHandshake, askedAt: askedAt, lastContact: confirmation.reachedAt, at: batch.context)
-        if memory.loss != before.loss { beginQuarantine(after: before, into: &batch) }
-        if let incarnation = facts.incarnation, let earlier = before.seen?.incarnation, incarnation != earlier {
-            confirmation.observeNewServer(uptime: facts.uptime, at: batch.now)
+        let before = lossTracker
+        let marker = lossTracker.observe(
+            info, isHandshake: isHandshake, askedAt: askedAt, lastContact: primaryCheck.reachedAt, at: batch.context)
+        if lossTracker.loss != before.loss { beginQuarantine(after: before, into: &batch) }
+        if let incarnation = info.incarnation, let earlier = before.seen?.incarnation, incarnation != earlier {
+            primaryCheck.observeNewServer(uptime: info.uptime, at: batch.now)
         }
-        confirmation.observe(facts, askedAt: askedAt)
-        if let policy = facts.evictionPolicy {
+        primaryCheck.observe(info, askedAt: askedAt)
+        if let policy = info.evictionPolicy {
             warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)
         }
-        if let reason = facts.hidden, batch.context.policy.quarantines {
+        if let reason = info.hidden, batch.context.policy.quarantines {
             warn(
-                .facts, report: .unverified(node: node, "restarts and failovers may go unnoticed (\(reason))"),
+                .serverInfo, report: .unverified(node: node, "restarts and failovers may go unnoticed (\(reason))"),
                 into: &batch)
         }
-        guard var record else { return nil }
-        record.id = batch.context.random()
-        memory.proposedID = record.id
-        return Command(record: record.description, insteadOf: facts.record)
+        guard var marker else { return nil }
+        marker.id = batch.context.random()
+        lossTracker.proposedID = marker.id
+        return Command(marker: marker.description, insteadOf: info.marker)
     }
 
-    private mutating func beginQuarantine(after before: NodeMemory, into batch: inout Batch) {
+    private mutating func beginQuarantine(after before: DataLossTracker, into batch: inout Batch) {
         // Another machine has another clock. The quarantine covers the keys that expire early because of the difference.
-        if memory.seen?.incarnation != before.seen?.incarnation { clock = ClockWatch() }
-        let isWorse = memory.loss.cause > before.loss.cause
-        let isNew = quarantineEnd == nil || memory.changeSeenAt != before.changeSeenAt || isWorse
+        if lossTracker.seen?.incarnation != before.seen?.incarnation { clock = ClockWatch() }
+        let isWorse = lossTracker.loss.cause > before.loss.cause
+        let isNew = quarantineEnd == nil || lossTracker.changeSeenAt != before.changeSeenAt || isWorse
         announceQuarantine(isNew: isNew, into: &batch)
     }
 
@@ -167,14 +169,16 @@ struct NodeTrust: Sendable {
 
     /// Takes the error with which the node has answered the command from ``observe(_:isHandshake:askedAt:into:)``.
     mutating func recordWriteError(_ text: String, isDenied: Bool, into batch: inout Batch) {
-        memory.isRecordDenied = isDenied
-        memory.writeError = isDenied ? nil : text
-        warn(.facts, report: .unverified(node: node, "cannot store the key \(NodeRecord.name) (\(text))"), into: &batch)
+        lossTracker.isMarkerDenied = isDenied
+        lossTracker.writeError = isDenied ? nil : text
+        warn(
+            .serverInfo, report: .unverified(node: node, "cannot store the key \(DataLossMarker.name) (\(text))"),
+            into: &batch)
     }
 
     /// What is reported once for each node.
     enum Warning {
-        case facts, clock, eviction, notifications
+        case serverInfo, clock, eviction, notifications
     }
 
     mutating func warn(_ warning: Warning, report: Report, into batch: inout Batch) {

@@ -2,7 +2,7 @@
 package struct Quarantine: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
         /// At ``Quarantine/since`` a client noticed that it may have lost its data.
-        case dataLoss(NodeRecord.Cause)
+        case dataLoss(DataLossMarker.Cause)
         /// The quarantine for that loss is over, but its grant to a job counts only if all nodes grant.
         case recovering
         /// At ``Quarantine/since`` its wall clock was found to have gained this much on ours, so keys ended early.

@@ -21,7 +21,7 @@ package struct Workload: Hashable, Sendable {
     }
 }
 
-/// The times that one client applies to a node that may have lost locks. See ``NodeMemory`` for the rule.
+/// The times that one client applies to a node that may have lost locks. See ``DataLossTracker`` for the rule.
 package struct QuarantineTimes: Hashable, Sendable {
     /// The quarantine of a server with no sign of earlier use. No attempt lasts longer, and a holder notices a loss within this time.
     package var shortest: Nanoseconds
@@ -32,7 +32,7 @@ package struct QuarantineTimes: Hashable, Sendable {
     /// Whether the user has chosen the quarantine. Then only the recovery follows the TTL.
     package var isFixed = false
 
-    /// 36 s are the default TTL, the time for which a deposed primary may go on renewing (``Confirmation``), and the drift.
+    /// 36 s are the default TTL, the time for which a deposed primary may go on renewing (``PrimaryCheck``), and the drift.
     package static let standard = QuarantineTimes(short: .seconds(3), long: .seconds(36))
 
     package init(short: Nanoseconds, long: Nanoseconds) {
@@ -64,7 +64,7 @@ package struct QuarantineTimes: Hashable, Sendable {
         return times
     }
 
-    package func length(after cause: NodeRecord.Cause, for workload: Workload) -> Nanoseconds {
+    package func length(after cause: DataLossMarker.Cause, for workload: Workload) -> Nanoseconds {
         switch cause {
         case .declaredEmpty: .zero
         case .firstUse: shortest

@@ -3,7 +3,7 @@
 /// A replica stops following its primary before it takes over. But replicas also stop for good, and a client that suspected a failover
 /// from then on would depend on new connections forever. The rule: *suspect a failover while a replica that the node has listed lags or
 /// is gone. Stop when it follows again, or when a dial still reaches the server two minutes later.* By then, a failover would have moved
-/// the address. See ``Confirmation/observeNewServer(uptime:at:)`` for what follows a restart or a failover.
+/// the address. See ``PrimaryCheck/observeNewServer(uptime:at:)`` for what follows a restart or a failover.
 ///
 /// For example, the only replica is shut down at 10 s. The dial at 130 s reaches the same server, which ends the suspicion. If dials fail
 /// from 20 s on, the client may be cut off with an old primary, and the suspicion lasts.
@@ -17,7 +17,7 @@ struct ReplicaWatch: Sendable {
     /// Takes the replicas of a handshake or a probe. Returns whether to suspect a failover.
     ///
     /// - Parameter reachedAt: The start of the last dial that reached this server.
-    mutating func observe(_ replicas: NodeFacts.Replicas, askedAt: Instant, reachedAt: Instant) -> Bool {
+    mutating func observe(_ replicas: ServerInfo.Replicas, askedAt: Instant, reachedAt: Instant) -> Bool {
         expected = max(expected, replicas.listed)
         if expected - replicas.following > missing { lastLossAt = askedAt }
         if lastLossAt + Limits.failoverSuspicion <= reachedAt { expected = replicas.listed }

@@ -1,0 +1,55 @@
+import RedlockCore
+
+/// The connection for commands between one client and one node, and what the client has learned over it.
+struct ObservedConnection: Sendable {
+    var faults = ObservedFaults()
+    var unanswered = 0
+    /// Zero for none.
+    private(set) var connection: UInt32 = 0
+    private(set) var readyAt = Clock.never
+    /// When the client's process first met the node, and whether the node then showed no sign of earlier use.
+    private(set) var firstContact: (at: Int64, lookedNew: Bool)?
+    /// Until when the client may treat the node as quarantined or recovering.
+    private(set) var mayWaitUntil = -Clock.never
+    /// Until when the client's own quarantine of the node may last.
+    private(set) var quarantinedUntil = Instant.distantPast
+    /// Until when the quarantine keeps other clients out, as far as this client can tell. It may reclaim for that long.
+    private(set) var mayReclaimUntil = Instant.distantPast
+    private var markerID: UInt64?
+
+    /// - Parameter connection: Zero for a probe on the existing connection.
+    mutating func meet(
+        _ handshake: Handshake, over connection: UInt32, by client: ObservedClient, at now: Int64,
+        options: SimulationOptions
+    ) {
+        if connection != 0 {
+            self.connection = connection
+            readyAt = now
+            unanswered = 0
+        }
+        guard options.toleratesAmnesia, case .success(let serverInfo) = handshake.primary else { return }
+        let record = serverInfo.ownMarker
+        firstContact = firstContact ?? (now, serverInfo.marker == nil || record?.cause == .firstUse)
+        let age = record.map { (serverInfo.clock ?? .zero) - $0.noticedAt } ?? .zero
+        let hasChanged = markerID != nil && markerID != record?.id
+        let isRestored = serverInfo.marker.map { DataLossMarker($0)?.cause ?? .restored } == .restored
+        let length = client.quarantineTimes.length(after: isRestored ? .restored : .lostData, for: client.workload)
+        quarantinedUntil = max(quarantinedUntil, client.time(at: now) + (hasChanged ? length : length - age))
+        mayReclaimUntil = max(mayReclaimUntil, client.time(at: now) + length - age)
+        if age.count <= options.longestQuarantine || hasChanged {
+            mayWaitUntil = now + options.longestQuarantine
+        }
+        markerID = record?.id
+    }
+
+    mutating func disconnect() {
+        connection = 0
+        readyAt = Clock.never
+        unanswered = 0
+    }
+
+    mutating func endProcess() {
+        firstContact = nil
+        markerID = nil
+    }
+}

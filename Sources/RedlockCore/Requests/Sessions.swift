@@ -1,0 +1,225 @@
+/// The part of the engine that serves callers. It passes each input to its ``LockSession``, and decides when a session may ask the nodes.
+///
+/// A session sees only its own request. What concerns several is here: ``LocalQueues`` lets one request for each resource ask, and the
+/// ``Backlog`` holds back what the nodes have no capacity for. Neither can grant a lock. Wait.swift takes a request through both.
+struct Sessions: Sendable {
+    var table = SessionTable()
+    var localQueues = LocalQueues()
+    var backlog = Backlog()
+    var counters = FencingCounters()
+    var permits = LocalPermits()
+
+    var isHolding: Bool { table.heldCount > 0 }
+    var deadline: Instant { min(table.deadlines.first?.deadline ?? .distantFuture, localQueues.deadline) }
+
+    mutating func newSession() -> SessionID? { table.newSession() }
+    mutating func giveBack(_ session: SessionID) { table.giveBack(session) }
+}
+
+// MARK: - Callers
+
+extension Sessions {
+    mutating func acquire(_ session: SessionID, request: AcquireRequest, effects: inout Effects) {
+        let index = table.begin(session, request: request, at: effects.now)
+        guard !effects.batch.isShuttingDown else { return table[index].abandon(.shutDown, effects: &effects) }
+        enqueue(index, effects: &effects)
+    }
+
+    /// An adoption does not queue behind the other requests of its process, because these wait for the very lock that it adopts.
+    mutating func adopt(
+        _ session: SessionID, request: AcquireRequest, adoption: Adoption, effects: inout Effects
+    ) {
+        let index = table.begin(session, request: request, at: effects.now)
+        guard !effects.batch.isShuttingDown else { return table[index].abandon(.shutDown, effects: &effects) }
+        followUp(table[index].adopt(adoption, effects: &effects), of: index, effects: &effects)
+    }
+
+    mutating func cancel(_ session: SessionID, effects: inout Effects) {
+        guard let index = table.index(of: session) else { return }
+        table[index].abandon(.cancelled, ahead: ahead(of: index), effects: &effects)
+    }
+
+    mutating func release(_ session: SessionID, effects: inout Effects) {
+        guard let index = table.index(of: session) else { return }
+        permits.recordRelease(of: table[index].request)
+        table[index].release(effects: &effects)
+    }
+
+    /// Changes one request. Returns false if it is not being served.
+    @discardableResult
+    mutating func change(_ session: SessionID, _ body: (inout LockSession) -> Void) -> Bool {
+        guard let index = table.index(of: session) else { return false }
+        body(&table[index])
+        return true
+    }
+
+    /// Treats a gain of the wall clock as time that may have passed for all requests.
+    mutating func recordClockGain(_ gain: Nanoseconds, effects: inout Effects) {
+        for index in table.used {
+            guard let validUntil = table[index].machine.recordClockGain(gain, at: effects.context) else { continue }
+            effects.answer(.validityReduced(table[index].id, validUntil: validUntil))
+        }
+    }
+
+    mutating func shutDown(effects: inout Effects) {
+        for index in table.used { table[index].shutDown(ahead: ahead(of: index), effects: &effects) }
+    }
+}
+
+// MARK: - Nodes
+
+extension Sessions {
+    /// Passes a vote to the request whose command it answers.
+    ///
+    /// - Parameter reply: What the node was asked and what it said; nil if it said nothing.
+    mutating func record(
+        _ vote: Vote, reply: (verb: Verb?, answer: Answer)? = nil, from node: Int, for purpose: Purpose,
+        effects: inout Effects
+    ) {
+        guard let session = purpose.session, let index = table.index(of: session) else { return }
+        switch purpose {
+        case .attempt(_, let number), .raise(_, let number, _):
+            let vote = checkCounter(in: vote, from: node, attempt: number, of: index, policy: effects.policy)
+            effects.reportStep(.vote(session, node: node, vote))
+            guard number == table[index].machine.attempt.number else { return }
+            let outcome =
+                if case .raise(_, _, let round) = purpose {
+                    table[index].recordRaiseVote(vote, from: node, round: round, effects: &effects)
+                } else {
+                    table[index].recordVote(vote, answer: reply?.answer, from: node, effects: &effects)
+                }
+            if let token = table[index].machine.attempt.fencing?.token {
+                counters.remember(token, of: table[index].request.key)
+            }
+            followUp(outcome, of: index, effects: &effects)
+        case .extend(_, let round):
+            table[index].recordRenewalVote(vote, reply: reply, from: node, round: round, effects: &effects)
+        case .repair(_, let round): table[index].recordRepair(vote, from: node, round: round, effects: &effects)
+        case .lookup:
+            // A companion has gone back to the queue, where it gets the answer of the head.
+            if !localQueues.isQueued(index),
+                let refusal = table[index].recordLookup(reply?.answer, from: node, policy: effects.policy)
+            {
+                waitForHolder(index, refusal: refusal, effects: &effects)
+            }
+        case .release: table[index].recordReleaseVote(vote, from: node, effects: &effects)
+        case .adminRequest, .none: break
+        }
+    }
+
+    /// Fails a vote that reports an implausible fencing counter. A plausible one is remembered, so that the next proposal exceeds it.
+    private mutating func checkCounter(in vote: Vote, from node: Int, attempt: UInt32, of index: Int, policy: Policy)
+        -> Vote
+    {
+        guard case .fencingTokenTooLow(let counter) = vote else { return vote }
+        // For an attempt that is over, no other node can confirm a counter beyond the clocks.
+        let isCurrent = attempt == table[index].machine.attempt.number
+        let isPlausible =
+            isCurrent
+            ? table[index].machine.recordCounter(counter, from: node, policy: policy)
+            : counter <= Limits.fencingProposal
+        guard isPlausible else { return .failed(.implausibleCounter(counter)) }
+        counters.remember(counter, of: table[index].request.key)
+        return vote
+    }
+
+    mutating func receive(_ event: Nodes.Event, of node: Int, effects: inout Effects) {
+        switch event {
+        case .failed(let purpose, let failure): record(.failed(failure), from: node, for: purpose, effects: &effects)
+        case .pendingAgain(let purpose): record(.pending, from: node, for: purpose, effects: &effects)
+        case .keysShortened(let time):
+            for index in table.used {
+                followUp(
+                    table[index].handleShortenedKeys(on: node, by: time, effects: &effects), of: index,
+                    effects: &effects)
+            }
+        case .listening: localQueues.subscribeAll(on: node, effects: &effects)
+        case .subscriptionsLost: localQueues.forgetSubscriptions(on: node)
+        case .listenerFailed: beginPolling(effects: &effects)
+        case .subscription(let id?, isConfirmed: false): localQueues.forgetSubscription(of: id, on: node)
+        case .subscription(let id, _):
+            // A notification before the subscription was not received.
+            if let head = id.flatMap(localQueues.head) { notify(head, by: node, effects: &effects) }
+        case .received(let message, let name):
+            for head in localQueues.heads(listeningTo: name) {
+                switch message {
+                case .turn(let order) where order != table[head].queue?.entry.order: break
+                case .turn, .free: notify(head, by: node, isTurn: message != .free, effects: &effects)
+                }
+            }
+        }
+    }
+}
+
+// MARK: - After each input
+
+extension Sessions {
+    /// Follows up all changes, and begins the attempts and renewals that have become possible.
+    mutating func settle(effects: inout Effects) {
+        repeat {
+            applyChanges(effects: &effects)
+        } while localQueues.advance(effects: &effects) || admitNext(effects: &effects)
+    }
+
+    mutating func applyChanges(effects: inout Effects) {
+        takeTurns(effects: &effects)
+        while let index = table.nextChange() {
+            // A renewal that fails at once may begin the next one.
+            while table[index].machine.hasUnsentRenewal, !backlog.mustWait(effects.nodes, at: effects.context) {
+                table[index].sendRenewal(effects: &effects)
+            }
+            if table[index].machine.hasUnsentRenewal { backlog.addRenewal(of: table[index], policy: effects.policy) }
+            if !table[index].machine.isHeld, !table[index].machine.isUndecided {
+                localQueues.leave(index)
+                permits.giveBack(index)
+            }
+            if backlog.isStale(table[index]) { backlog.remove(index) }
+            table.settle(index, policy: effects.policy)
+        }
+    }
+
+    /// Returns false if the backlog is empty, or the nodes have no capacity.
+    private mutating func admitNext(effects: inout Effects) -> Bool {
+        guard !backlog.isEmpty,
+            effects.nodes.hasCapacity(at: effects.context, waitsForStalled: true, isRenewal: backlog.hasRenewals)
+        else { return false }
+        let onlyRenewals = !effects.nodes.hasCapacity(at: effects.context, waitsForStalled: true)
+        switch backlog.admit(table, onlyRenewals: onlyRenewals, at: effects.context) {
+        case .attempt(let index): beginAttempt(index, effects: &effects)
+        case .renewal(let index): table[index].sendRenewal(effects: &effects)
+        case .none: break
+        }
+        return true
+    }
+}
+
+// MARK: - Time
+
+extension Sessions {
+    /// Calls the requests that are due. The calls are limited, so that the driver gets its thread back, and its ``ProgressWatch`` notices a
+    /// request that stays due.
+    mutating func handleTimer(effects: inout Effects) {
+        localQueues.handleTimer(effects: &effects)
+        for _ in 0..<Limits.callsPerTimer * (table.count + 1) {
+            applyChanges(effects: &effects)
+            guard let (deadline, index) = table.deadlines.first, deadline <= effects.now else { return }
+            handleTimer(of: index, effects: &effects)
+        }
+    }
+
+    private mutating func handleTimer(of index: Int, effects: inout Effects) {
+        if backlog.hasRenewal(index), let reason = table[index].machine.lease.dueLoss(at: effects.context),
+            reason != .maximumHold
+        {
+            backlog.reportOverload(&effects.batch)
+            table[index].lose(
+                reason, votes: effects.nodes.failuresWithoutCapacity(at: effects.context).map { .failed($0.failure) },
+                effects: &effects)
+            return
+        }
+        guard table[index].machine.state == .idle else {
+            return followUp(table[index].handleTimer(effects: &effects), of: index, effects: &effects)
+        }
+        handleEndOfWait(of: index, effects: &effects)
+    }
+}

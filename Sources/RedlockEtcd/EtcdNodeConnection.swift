@@ -1,0 +1,215 @@
+#if Etcd
+internal import RedlockJSON
+internal import RedlockCore
+internal import RedlockIO
+internal import RedlockPlatform
+
+/// The link for commands to one etcd cluster. It makes the requests that its ``EtcdQueue`` asks for.
+///
+/// Requests may take new connections, so the link keeps a watch open: its end shows at once that the server has ended. And each
+/// answer must be of the same cluster, because a proxy may pass a new connection to another one.
+final class EtcdNodeConnection {
+    private enum Phase {
+        case connecting
+        case ready
+        case closed
+    }
+
+    private let search: EtcdSearch
+    /// With the member that was found.
+    private(set) var session: EtcdSession?
+    private let time: TimeSource
+    private let handler: (ConnectionEvent) -> Void
+    private var phase = Phase.connecting
+    private var queue = EtcdQueue(voteTime: nil, revision: 0)
+    /// Whether the queue has changed since the last ``flush()``.
+    private var hasChanged = false
+    /// The ID of the cluster that was identified.
+    private var cluster: String?
+
+    init(_ search: EtcdSearch, loop: EventLoop, handler: @escaping (ConnectionEvent) -> Void) {
+        self.search = search
+        self.handler = handler
+        time = loop.time
+    }
+
+    var client: HTTPClient { search.client }
+
+    func close() {
+        phase = .closed
+        search.close()
+    }
+
+    private func end(_ failure: EtcdFailure) {
+        guard phase != .closed else { return }
+        close()
+        handler(.closed(reason: failure.text, kind: failure.kind))
+    }
+
+    func take(_ plan: EtcdCommandPlan) {
+        guard phase == .ready else { return }
+        queue.take(plan, at: time.nanoseconds)
+        hasChanged = true
+    }
+
+    var hasWork: Bool { phase == .ready && (hasChanged || deadline.map { $0 <= time.nanoseconds } == true) }
+
+    /// When ``flush()`` must be called, in nanoseconds.
+    var deadline: Int64? { phase == .ready ? queue.deadline : nil }
+
+    func flush() {
+        guard hasWork else { return }
+        hasChanged = false
+        for request in queue.nextRequests(at: time.nanoseconds) {
+            switch request {
+            case .transaction(let requests): transact(requests)
+            case .grant(let id, let seconds): grant(id, seconds: seconds)
+            case .timeToLive(let lease): askTime(of: lease)
+            }
+        }
+        passAnswersOn()
+    }
+
+    private func passAnswersOn() {
+        let answers = queue.takeAnswers()
+        if phase == .ready, !answers.isEmpty { handler(.answers(answers)) }
+    }
+}
+
+// MARK: - Handshake
+
+extension EtcdNodeConnection {
+    /// - Parameter timeLimit: How long a request may take if there is another member to go to.
+    func open(timeLimit: Nanoseconds?, isReadOnlyClient: Bool) {
+        if let failure = libcurlLibrary.failure { return end(EtcdFailure(text: failure)) }
+        search.begin { [self] result in
+            switch result {
+            case .failure(let failure): end(failure)
+            case .success(let member):
+                session = member.session
+                member.session.timeLimit = { [search] in search.hasAlternative ? timeLimit : nil }
+                guard let revision = member.answer["header"]?.integer("revision"), (0..<Int64.max).contains(revision),
+                    let id = member.answer["header"]?.identifier("cluster_id")
+                else { return end(.noHeader) }
+                var serverInfo = ServerInfo(cluster: id, read: member.answer, date: member.date)
+                guard isReadOnlyClient else { return watch(serverInfo, revision: revision, voteTime: timeLimit) }
+                member.session.askForRemarks(revision: revision) { [self] in
+                    serverInfo.remarks = $0
+                    watch(serverInfo, revision: revision, voteTime: nil)
+                }
+            }
+        }
+    }
+
+    private func watch(_ serverInfo: ServerInfo, revision: Int64, voteTime: Nanoseconds?) {
+        session?.follow("/v3/watch", request: EtcdRequest.watch(EtcdKeys.marker, onlyDeletions: true)) { [self] part in
+            guard phase == .connecting, part["created"] == .bool(true), part["canceled"] == nil else {
+                return end(
+                    EtcdFailure(text: "the node record was deleted, or its watch was cancelled", kind: .unreachable))
+            }
+            phase = .ready
+            cluster = serverInfo.name
+            queue = EtcdQueue(voteTime: voteTime, revision: revision)
+            handler(.connected(.server(serverInfo)))
+        } ended: { [self] in
+            end($0)
+        }
+    }
+}
+
+// MARK: - Requests
+
+extension EtcdNodeConnection {
+    /// - Parameter failed: Takes an error that does not end the link.
+    private func ask(
+        _ path: String, request: JSON, answered: @escaping (JSON, _ date: Int64?) -> Void,
+        failed: @escaping (NodeError.Kind, EtcdFailure) -> Void
+    ) {
+        session?.ask(path, request: request) { [self] answer in
+            switch answer {
+            case .success(let (value, date)): answered(value, date)
+            case .failure(let failure):
+                guard let kind = failure.errorKind else { return end(failure) }
+                failed(kind, failure)
+            }
+            hasChanged = true
+            passAnswersOn()
+        }
+    }
+
+    private func transact(_ requests: [JSON]) {
+        let request = EtcdRequest.transaction(success: requests.map(EtcdRequest.nested))
+        ask("/v3/kv/txn", request: request) { [self] value, date in
+            guard value.succeeded, value["header"]?.identifier("cluster_id") == cluster,
+                let revision = value["header"]?.integer("revision")
+            else { return end(EtcdFailure(text: "the response came from a different cluster", kind: .unreachable)) }
+            // Only the outer transaction names its cluster.
+            let results = value.responses.map(\.transaction).map {
+                JSON.record(["header": value["header"], "succeeded": $0["succeeded"], "responses": $0["responses"]])
+            }
+            guard results.count == requests.count else {
+                return end(EtcdFailure(text: "a transaction returned the wrong number of results"))
+            }
+            queue.endTransaction(results, revision: revision, date: date ?? 0, at: time.nanoseconds)
+        } failed: { [self] kind, failure in
+            queue.failTransaction(
+                kind, reason: failure.text, isLeaseMissing: failure.isLeaseMissing, at: time.nanoseconds)
+        }
+    }
+
+    private func grant(_ id: Int64, seconds: Int64) {
+        let ttl = seconds + EtcdLease.sharing
+        ask("/v3/lease/grant", request: .record(["ID": .string(String(id)), "TTL": .string(String(ttl))])) {
+            [self] value, _ in
+            guard value.integer("ID") == id, let granted = value.integer("TTL"), granted >= ttl else {
+                return end(EtcdFailure(text: "etcd did not grant a lease of \(ttl) s"))
+            }
+            if session?.hasUser == true {
+                anchor(lease: id, seconds: seconds, grantedTTL: granted)
+            } else {
+                queue.endGrant(seconds)
+            }
+        } failed: { [self] kind, failure in
+            queue.failGrant(seconds, kind: kind, reason: failure.text)
+        }
+    }
+
+    /// Protects a new lease from other users of the cluster.
+    ///
+    /// Any user may revoke a lease without keys, and create its ID again with another TTL. The rule: *a lock gets a lease only after etcd has
+    /// confirmed its TTL with a key of ours attached.* To ask afterwards would be too late for a renewal, which gives up the earlier lease.
+    private func anchor(lease id: Int64, seconds: Int64, grantedTTL: Int64) {
+        ask(
+            "/v3/kv/txn",
+            request: EtcdRequest.transaction(success: [EtcdRequest.put(EtcdKeys.anchor(of: id), value: [], lease: id)])
+        ) {
+            [self] _, _ in
+            confirm(lease: id, seconds: seconds, grantedTTL: grantedTTL)
+        } failed: { [self] kind, failure in
+            queue.failGrant(seconds, kind: kind, reason: failure.text)
+        }
+    }
+
+    private func confirm(lease id: Int64, seconds: Int64, grantedTTL: Int64) {
+        ask("/v3/lease/timetolive", request: .record(["ID": .string(String(id)), "keys": true])) { [self] value, _ in
+            let isAnchored = value.elements(of: "keys").contains(.string(Base64.encode(EtcdKeys.anchor(of: id))))
+            guard isAnchored, value.integer("grantedTTL") == grantedTTL else {
+                return queue.failGrant(
+                    seconds, kind: .other, reason: "another etcd client has revoked or replaced this client's lease")
+            }
+            queue.endGrant(seconds)
+        } failed: { [self] kind, failure in
+            queue.failGrant(seconds, kind: kind, reason: failure.text)
+        }
+    }
+
+    /// Asks how much longer another client has its lock. Only waiting clients and reads of a key want to know.
+    private func askTime(of lease: Int64) {
+        ask("/v3/lease/timetolive", request: .record(["ID": .string(String(lease))])) { [self] value, _ in
+            queue.endQuestion(about: lease, seconds: value.integer("TTL") ?? 0)
+        } failed: { [self] _, failure in
+            end(failure)
+        }
+    }
+}
+#endif

@@ -1,0 +1,138 @@
+#if Etcd
+package import RedlockCore
+package import RedlockIO
+internal import RedlockPlatform
+
+/// The links to nodes that are etcd clusters.
+package final class EtcdTransport: Transport {
+    private struct Node {
+        var address: NodeAddress
+        let resolvers: [Resolver]
+        var connections = ConnectionSet<EtcdNodeConnection>()
+        var listener: EtcdListener?
+    }
+
+    private let loop: EventLoop
+    private let label: String
+    private let timeLimit: Nanoseconds?
+    private let isReadOnlyClient: Bool
+    private let listenerClient: HTTPClient
+    private var nodes: [Node]
+    /// The clients of links that have ended in this iteration of the loop.
+    private var retired: [HTTPClient] = []
+    /// Whether something was taken that ``flush()`` has not passed on.
+    private var isUnflushed = false
+
+    /// - Parameters:
+    ///   - addresses: Those of other stores are never used.
+    ///   - nodeTimeout: A link leaves a member if its vote has timed out; nil to stay.
+    ///   - isReadOnlyClient: Whether the client takes no locks. Its handshakes have the remarks that cost a request.
+    package init(
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
+        nodeTimeout: Nanoseconds? = nil, isReadOnlyClient: Bool = false
+    ) {
+        self.loop = loop
+        self.isReadOnlyClient = isReadOnlyClient
+        label = identity.label
+        timeLimit = nodeTimeout.map { $0 * Capabilities.etcd.roundTrips }
+        listenerClient = HTTPClient(loop: loop)
+        nodes = addresses.map { Node(address: $0, resolvers: $0.members.map { Resolver($0, loop: loop) }) }
+    }
+
+    /// Loads libcurl and the certificates of a node, and blocks for that long. Returns why they cannot be used.
+    package static func prepare(_ address: NodeAddress) -> String? {
+        guard HTTPClient.isReady else { return libcurlLibrary.failure ?? "cannot initialize libcurl" }
+        do throws(EtcdFailure) {
+            if let tls = address.tls { try Certificates.cache.read(tls) }
+            return nil
+        } catch {
+            return error.text
+        }
+    }
+
+    // MARK: Opening and closing
+
+    package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (ConnectionEvent) -> Void) {
+        // Each link has its own client. If a link has failed, its idle connections may be dead too.
+        let client = HTTPClient(loop: loop)
+        let search = EtcdSearch(client, for: nodes[node].address, resolvers: nodes[node].resolvers)
+        let connection = EtcdNodeConnection(search, loop: loop, handler: handler)
+        nodes[node].connections.add(connection, as: id)
+        connection.open(timeLimit: timeLimit, isReadOnlyClient: isReadOnlyClient)
+    }
+
+    package func select(_ node: Int, id: ConnectionID) { nodes[node].connections.select(id) }
+
+    /// A shutdown has waited for the releases, so nothing is left to send.
+    package func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        guard let connection = nodes[node].connections.remove(id) else { return }
+        connection.close()
+        // This may be a callback of the client, which must not be closed in it.
+        retired.append(connection.client)
+        loop.perform { [transport = UncheckedSendable(self)] in
+            for client in exchange(&transport.content.retired, with: []) { client.close() }
+        }
+    }
+
+    package func use(_ credentials: Secret, at node: Int) {
+        nodes[node].address.use(credentials)
+        nodes[node].connections.current?.session?.use(nodes[node].address)
+    }
+
+    package func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) {
+        let address = nodes[node].address
+        let session =
+            nodes[node].connections.current?.session.map { EtcdSession(listenerClient, beside: $0) }
+            ?? EtcdSession(listenerClient, to: address, member: address.endpoint)
+        let listener = EtcdListener(session, handler: handler)
+        nodes[node].listener = listener
+        listener.open()
+    }
+
+    package func stopListening(_ node: Int) {
+        nodes[node].listener?.close()
+        nodes[node].listener = nil
+    }
+
+    package func close() {
+        for client in clients + exchange(&retired, with: []) { client.close() }
+        for node in nodes.indices {
+            nodes[node].connections = ConnectionSet()
+            nodes[node].listener = nil
+        }
+    }
+
+    private var clients: [HTTPClient] { nodes.flatMap(\.connections.all).map(\.client) + [listenerClient] }
+
+    // MARK: Sending
+
+    package func send(_ command: Command, to nodes: NodeSet) {
+        isUnflushed = true
+        let plan = EtcdCommandPlan(command, label: label)
+        for node in nodes { self.nodes[node].connections.current?.take(plan) }
+    }
+
+    package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
+        isUnflushed = true
+        nodes[node].listener?.take(isWanted, key: key)
+    }
+
+    package func flush() {
+        // Answers may come at once, and lead to more commands or make room for the next transaction.
+        repeat {
+            isUnflushed = false
+            for node in nodes.indices {
+                nodes[node].connections.current?.flush()
+                nodes[node].listener?.flush()
+            }
+            for client in clients { client.work() }
+        } while isUnflushed || clients.contains(where: \.isDue)
+            || nodes.contains(where: { $0.connections.current?.hasWork == true })
+    }
+
+    /// ``flush()`` does what is due then.
+    package var deadline: Int64? {
+        (clients.compactMap(\.deadline) + nodes.compactMap { $0.connections.current?.deadline }).min()
+    }
+}
+#endif

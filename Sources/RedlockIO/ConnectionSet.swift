@@ -1,0 +1,21 @@
+package import RedlockCore
+
+/// The links for commands to one node: the one in use, and the dials beside it.
+package struct ConnectionSet<Connection: AnyObject> {
+    package private(set) var current: Connection?
+    private var connections: [ConnectionID: Connection] = [:]
+
+    package init() {}
+
+    package var all: [Connection] { Array(connections.values) }
+
+    package mutating func add(_ connection: Connection, as id: ConnectionID) { connections[id] = connection }
+
+    package mutating func select(_ id: ConnectionID) { current = connections[id] }
+
+    package mutating func remove(_ id: ConnectionID) -> Connection? {
+        let connection = connections.removeValue(forKey: id)
+        if connection === current { current = nil }
+        return connection
+    }
+}

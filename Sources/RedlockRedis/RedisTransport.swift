@@ -1,0 +1,154 @@
+package import RedlockCore
+package import RedlockIO
+
+/// Links to Redis nodes over TCP, TLS or Unix sockets.
+package final class RedisTransport: Transport {
+    package enum Purpose {
+        case locks
+        /// Opening a link writes nothing.
+        case reading
+    }
+
+    private struct Node {
+        var address: NodeAddress
+        let known: KnownServers
+        var connections = ConnectionSet<RedisNodeConnection>()
+        var listener: RedisServerConnection?
+    }
+
+    private var nodes: [Node]
+    private let identity: ClientIdentity
+    private let keys: KeySpace
+    private let purpose: Purpose
+    private let checksMarker: Bool
+    private var sendBuffer: SendBuffer
+    private var scripts = ScriptCache()
+    /// The nodes that do not share the bytes of the send buffer, because their keys have a hash tag.
+    private var clusters = NodeSet()
+    /// The nodes with bytes that were written past the send buffer.
+    private var unflushed = NodeSet()
+
+    /// - Parameter checksMarker: Whether answers pass a ``MarkerCheck``.
+    package init(
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
+        keys: KeySpace = KeySpace(), for purpose: Purpose = .locks, checksMarker: Bool = false
+    ) {
+        self.checksMarker = checksMarker
+        self.identity = identity
+        self.keys = keys
+        self.purpose = purpose
+        sendBuffer = SendBuffer(label: identity.label, keys: keys)
+        nodes = addresses.map { Node(address: $0, known: KnownServers(loop: loop)) }
+        for node in nodes.indices where purpose == .locks {
+            nodes[node].known.onSwitch = { [unowned self] primary in
+                for connection in nodes[node].connections.all { connection.handleSwitch(to: primary) }
+            }
+        }
+    }
+
+    /// Where the open link of a node has led; nil if it leads to the single server of the URL.
+    package func location(of node: Int) -> (servers: Servers, keys: KeySpace)? {
+        guard let connection = nodes[node].connections.current, let servers = connection.servers,
+            let keys = connection.serverConnection?.keys
+        else {
+            return nil
+        }
+        return (servers, keys)
+    }
+
+    // MARK: Opening and closing
+
+    package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (ConnectionEvent) -> Void) {
+        let known = nodes[node].known
+        let connection = RedisNodeConnection(to: nodes[node].address, keys: keys, known: known, for: purpose) {
+            [self] server, keys, handler in
+            RedisServerConnection(
+                to: signingIn(server, as: node), keys: keys, by: known.connectors, identity: identity,
+                checksMarker: checksMarker,
+                addressOfMember: { [self] endpoint in
+                    nodes[node].address.server(
+                        endpoint, hostName: known.members.first { $0.endpoint == endpoint }?.hostName)
+                }, onFailedBatch: { [self] in sendBuffer.refusingBatches.insert(node) }, handler: handler)
+        }
+        nodes[node].connections.add(connection, as: id)
+        connection.open { [self] event in
+            scripts.observe(event, of: node)
+            handler(event)
+        }
+    }
+
+    package func select(_ node: Int, id: ConnectionID) {
+        nodes[node].connections.select(id)
+        sendBuffer.drop(node)
+        scripts.forget(node)
+        if nodes[node].connections.current?.serverConnection?.keys.isOnCluster == true { clusters.insert(node) }
+    }
+
+    package func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        nodes[node].connections.remove(id)?.close(discardUnsent: discardUnsent)
+    }
+
+    package func use(_ credentials: Secret, at node: Int) {
+        nodes[node].address.use(credentials)
+        nodes[node].connections.current?.serverConnection?.signInAgain(with: credentials)
+    }
+
+    /// The address of a server, with the credentials that the node has now.
+    private func signingIn(_ server: NodeAddress, as node: Int) -> NodeAddress {
+        var server = server
+        server.user = nodes[node].address.user
+        server.password = nodes[node].address.password
+        return server
+    }
+
+    /// Subscribes on the server that gets the commands.
+    package func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) {
+        let commands = nodes[node].connections.current?.serverConnection
+        let server = signingIn(commands?.address ?? nodes[node].address, as: node)
+        let listener = RedisServerConnection(
+            to: server, keys: commands?.keys ?? keys, by: nodes[node].known.connectors, identity: identity,
+            isListener: true, handler: handler)
+        nodes[node].listener = listener
+        listener.open()
+    }
+
+    package func stopListening(_ node: Int) {
+        nodes[node].listener.take()?.close(discardUnsent: true)
+    }
+
+    package func close() {
+        for node in nodes.indices {
+            nodes[node].connections = ConnectionSet()
+            nodes[node].listener = nil
+            nodes[node].known.close()
+        }
+    }
+
+    // MARK: Sending
+
+    package func send(_ command: Command, to targets: NodeSet) {
+        let command = scripts.prepare(command, for: targets)
+        sendBuffer.add(command, for: targets.subtracting(clusters))
+        for node in targets.intersection(clusters) {
+            nodes[node].connections.current?.serverConnection?.take(command)
+            unflushed.insert(node)
+        }
+    }
+
+    package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
+        nodes[node].listener?.subscribe(isWanted, to: key)
+        unflushed.insert(node)
+    }
+
+    package func flush() {
+        // A failed write ends the connection, and the engine may then send more commands.
+        while !sendBuffer.isEmpty || !unflushed.isEmpty {
+            // One check for exclusive access, and not two for each node.
+            let nodes = nodes
+            let others = exchange(&unflushed, with: NodeSet())
+            let written = sendBuffer.handOut { nodes[$0].connections.current?.serverConnection?.take($1, of: $2) }
+            for node in written.union(others) { nodes[node].connections.current?.serverConnection?.flush() }
+            for node in others { nodes[node].listener?.flush() }
+        }
+    }
+}

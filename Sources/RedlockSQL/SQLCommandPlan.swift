@@ -1,0 +1,216 @@
+internal import RedlockCore
+internal import RedlockIO
+
+/// How a SQL server carries out one command: statements of one transaction, and what their results mean.
+struct SQLCommandPlan: Sendable {
+    /// Scripts are carried out in the order of their keys, so that two clients rarely wait for each other.
+    var key: [UInt8] = []
+    var statements: [SQLStatement] = []
+    /// Makes the answer from the results, one for each statement.
+    var answer: @Sendable ([SQLResult]) -> Answer
+    /// Returns the script that has to follow if the results decide nothing; nil if they do. Another client may have been taking
+    /// the key, or deleting its row. A moment later it is known what became of it.
+    var followUp: @Sendable ([SQLResult]) -> SQLCommandPlan? = { _ in nil }
+    /// The key that it may add a row for; nil if it adds none.
+    var newKey: [UInt8]?
+    var isRelease = false
+
+    /// The milliseconds that are reported as left of a key that another client is acquiring. Few, so that a waiter retries soon.
+    private static let undecidedTime: Int64 = 5
+    /// The lifetime of a row without an expiry, in milliseconds: 200 years.
+    private static let endlessTime: Int64 = 200 * 365 * 86_400_000
+}
+
+extension SQLCommandPlan {
+    /// - Parameter label: Names this client as the holder of the locks that it acquires.
+    init(_ command: Command, of store: Capabilities, label: String = "") {
+        if let refusal = store.refusal(of: command) {
+            self.init { _ in refusal }
+            return
+        }
+        switch command.operation {
+        case .verb(let verb):
+            self.init(verb, of: command, label: label)
+            newKey = command.setsKey ? command.key : nil
+            isRelease = command.isRelease
+        case .write(let value, let milliseconds):
+            let write = SQLStatement.write(key: command.key, value, milliseconds: milliseconds ?? Self.endlessTime)
+            self.init(command.key, statements: [write]) { _ in .granted }
+            newKey = command.key
+        case .ask(.value): self = .holder(of: command.key)
+        case .ask(.clock): self.init(statements: [.clock]) { .clock(microseconds: $0[0][0]) }
+        case .replaceMarker(let text, let old):
+            self.init(statements: [.replaceMarker(text, insteadOf: old ?? "")]) {
+                $0[0].changed > 0 ? .granted : .refused()
+            }
+        case .ask(.identity): self = .serverInfo
+        case .ask(.key): self.init(reading: command.key)
+        }
+    }
+
+    private init(_ verb: Verb, of command: Command, label: String) {
+        let key = command.key
+        let ownerID = command.ownerID
+        let state = SQLStatement.state(key: key)
+        switch verb {
+        case .acquire(let milliseconds, .plain):
+            // Most keys are free, and one statement takes them. Only a refusal needs to know more.
+            let acquire = SQLStatement.acquire(
+                key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: false)
+            self.init(key, statements: [acquire]) { $0[0].isTaken ? .granted : .refused() }
+            followUp = {
+                $0[0].isTaken
+                    ? nil
+                    : SQLCommandPlan(
+                        acquiring: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: .plain, label: label)
+            }
+        case .acquire(let milliseconds, let acquisition):
+            self.init(
+                acquiring: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: acquisition, label: label)
+        case .raise(let token):
+            self.init(key, statements: [.raise(key: key, ownerID: ownerID, token: token), state]) { results in
+                guard let state = KeyState(results[1]) else { return .missing }
+                guard state.owner == ownerID else { return .refused() }
+                return results[0].changed > 0 ? .granted : .tooLow(state.counter)
+            }
+        case .extend(let milliseconds):
+            self.init(extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [], ifAbsent: .missing)
+        case .repair(let milliseconds):
+            let acquire = SQLStatement.acquire(
+                key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
+            self.init(
+                extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [acquire], ifAbsent: .refused())
+        case .release(.nothing):
+            // While another process with the same ticket commits an extension, the key may look expired.
+            let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
+            self.init(key, statements: [.free(key: key, ownerID: ownerID)] + last) {
+                $0[0].changed > 0 ? .released : .missing
+            }
+        case .release(.lock(let milliseconds)):
+            self.init(key, statements: [.shorten(key: key, ownerID: ownerID, milliseconds: milliseconds), state]) {
+                $0[0].changed > 0 ? .granted : KeyState($0[1]) == nil ? .missing : .refused()
+            }
+        }
+    }
+
+    private init(
+        acquiring key: [UInt8], ownerID: OwnerID, milliseconds: Int64, acquisition: Verb.Acquisition, label: String
+    ) {
+        var statements: [SQLStatement] = [
+            .acquire(key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
+        ]
+        if let token = acquisition.proposedToken { statements.append(.raise(key: key, ownerID: ownerID, token: token)) }
+        let last = statements.count
+        statements.append(.state(key: key))
+        self.init(key, statements: statements) { results in
+            let state = KeyState(results[last])
+            guard results[0].isTaken else {
+                guard acquisition != .plain else { return .refused() }
+                return .refused(
+                    milliseconds: state?.milliseconds ?? Self.undecidedTime, owner: state?.owner ?? .anonymous)
+            }
+            return acquisition.proposedToken == nil || results[1].changed > 0
+                ? .granted : .tooLow(state?.counter ?? Limits.highestFencingToken)
+        }
+        followUp = { results in
+            guard !results[0].isTaken, KeyState(results[last]) == nil else { return nil }
+            return SQLCommandPlan(
+                acquiring: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: acquisition, label: label)
+        }
+    }
+
+    /// That the key is ours afterwards does not show that it was extended. The update may have seen it expired, while another
+    /// process with the same ticket was still committing an extension. Then the script is repeated.
+    ///
+    /// - Parameter absent: The answer if there is no key.
+    private init(
+        extending key: [UInt8], ownerID: OwnerID, milliseconds: Int64, after first: [SQLStatement],
+        ifAbsent absent: Answer
+    ) {
+        let extend = SQLStatement.extend(key: key, ownerID: ownerID, milliseconds: milliseconds)
+        let answer: @Sendable ([SQLResult]) -> Answer? = { results in
+            guard let state = KeyState(results[first.count + 1]) else { return absent }
+            guard state.owner == ownerID else { return .refused() }
+            if results.prefix(first.count).contains(where: \.isTaken) { return .repaired }
+            // MariaDB counts no row that lasts long enough already.
+            return results[first.count].changed > 0 || state.milliseconds > milliseconds ? .granted : nil
+        }
+        self.init(key, statements: first + [extend, .state(key: key)]) {
+            answer($0) ?? .failed(.other, "another process was extending the key")
+        }
+        followUp = {
+            answer($0) == nil
+                ? SQLCommandPlan(
+                    extending: key, ownerID: ownerID, milliseconds: milliseconds, after: first, ifAbsent: absent)
+                : nil
+        }
+    }
+
+    private init(reading key: [UInt8]) {
+        self.init(key, statements: [.holder(key: key), .counter(key: key)]) { results in
+            var report = Self.report(results[0])
+            report.fencingCounter = results[1][0]
+            return .key(report)
+        }
+    }
+
+    private static func report(_ holder: SQLResult) -> KeyReport {
+        guard case let value?? = holder.row.first, let time = holder[1] else { return KeyReport() }
+        let isEndless = time > endlessTime / 2
+        return KeyReport(stored: value.utf8, remaining: isEndless ? .forever : Nanoseconds(clampingMilliseconds: time))
+    }
+
+    private init(_ key: [UInt8], statements: [SQLStatement], answer: @escaping @Sendable ([SQLResult]) -> Answer) {
+        self.init(key: key, statements: statements, answer: answer)
+    }
+
+    /// Reads only the holder of a key, and its remaining time.
+    static func holder(of key: [UInt8]) -> SQLCommandPlan {
+        SQLCommandPlan(key, statements: [.holder(key: key)]) { .key(report($0[0])) }
+    }
+
+    static let serverInfo = SQLCommandPlan(statements: [.serverInfo]) { .identity(Handshake(serverInfo: $0[0].row)) }
+
+    /// A subscription to the channel of a key, or its end. ``ConnectionEvent/ofListener`` reads the answer.
+    static func subscription(_ isWanted: Bool, to key: [UInt8]) -> SQLCommandPlan {
+        SQLCommandPlan(statements: [isWanted ? .subscribe(key: key) : .unsubscribe(key: key)]) { _ in
+            isWanted ? .granted : .missing
+        }
+    }
+
+    static func refusedSubscription(_ reason: String) -> SQLCommandPlan {
+        SQLCommandPlan { _ in .failed(.denied, reason) }
+    }
+}
+
+extension ConnectionEvent {
+    /// The event with pushes instead of the answers to subscriptions.
+    var ofListener: ConnectionEvent {
+        guard case .answers(let answers) = self else { return self }
+        return .pushes(
+            answers.map { answer in
+                if case .failed(let error) = answer {
+                    .refused(error.text)
+                } else {
+                    answer == .granted ? .subscribed : .unsubscribed
+                }
+            })
+    }
+}
+
+/// A key that has not expired, as ``SQLStatement/state(key:)`` reads it.
+private struct KeyState {
+    var owner: OwnerID
+    var milliseconds: Int64
+    /// The highest fencing token that the node accepted.
+    var counter: Int64
+
+    init?(_ result: SQLResult) {
+        guard case let ownerID?? = result.row.first, let milliseconds = result[1], let counter = result[2] else {
+            return nil
+        }
+        owner = OwnerID(ownerID.utf8) ?? .anonymous
+        self.milliseconds = max(milliseconds, 0)
+        self.counter = counter
+    }
+}

@@ -1,0 +1,159 @@
+internal import RedlockCore
+internal import RedlockIO
+
+/// The link to one SQL node, for commands or for subscriptions. Commands that arrive during a transaction form the next one.
+final class SQLNodeConnection {
+    /// Commands of one transaction. More wait for the next, so that rows are not locked for long.
+    static let commandsPerBatch = 256
+
+    private enum Phase {
+        case connecting
+        /// Waiting for what the server says about itself.
+        case handshake
+        case idle
+        case busy(SQLBatch)
+        case cleaning
+        case closed
+    }
+
+    private let connection: any SQLConnection
+    private let time: TimeSource
+    private let handler: (ConnectionEvent) -> Void
+    private let dialledAt = BootClock.nanoseconds
+    private var phase = Phase.connecting
+    private var queue: [SQLCommandPlan] = []
+    /// The server that was identified.
+    private var server: SQLResult?
+    private var cleaning = Cleaning()
+
+    /// - Parameter connect: Makes the connection, which passes its events to this function.
+    init(
+        loop: EventLoop,
+        by connect: (@escaping (SQLEvent) -> Void) -> any SQLConnection,
+        handler: @escaping (ConnectionEvent) -> Void
+    ) {
+        self.handler = handler
+        time = loop.time
+        let relay = Relay()
+        connection = connect { relay.owner?.handle($0) }
+        relay.owner = self
+    }
+
+    /// Lets the connection call the link without keeping it alive.
+    private final class Relay {
+        weak var owner: SQLNodeConnection?
+    }
+
+    var canListen: Bool { connection.canListen }
+
+    func open() { connection.open() }
+
+    func close(discardUnsent: Bool) {
+        // Before the transaction, because a fast server may end it at once.
+        phase = .closed
+        // Usually these are releases of a client that shuts down.
+        if !discardUnsent, !queue.isEmpty { connection.run(SQLBatch(queue).statements) }
+        connection.close(discardUnsent: discardUnsent)
+    }
+
+    func take(_ plan: SQLCommandPlan) {
+        switch phase {
+        case .idle, .busy, .cleaning: queue.append(plan)
+        case .connecting, .handshake, .closed: break
+        }
+    }
+
+    var hasWork: Bool { if case .idle = phase { !queue.isEmpty } else { false } }
+
+    /// Begins a transaction with what was taken, unless one is under way.
+    func flush() {
+        // A fast server ends a transaction at once.
+        while case .idle = phase {
+            if let position = cleaning.begin(isIdle: queue.isEmpty, at: time.nanoseconds) {
+                phase = .cleaning
+                connection.run([.clean(after: position)])
+            } else if queue.isEmpty {
+                return
+            } else {
+                run(nextBatch())
+            }
+        }
+    }
+
+    private func nextBatch() -> SQLBatch {
+        let plans = Array(queue.prefix(Self.commandsPerBatch))
+        queue.removeFirst(plans.count)
+        for plan in plans { if let key = plan.newKey { cleaning.recordWrite(key) } }
+        return SQLBatch(plans)
+    }
+
+    private func run(_ batch: SQLBatch) {
+        var batch = batch
+        // Commands that need no statement, or that have failed.
+        if batch.statements.isEmpty { batch.recordSuccess([]) }
+        if let answers = batch.result {
+            phase = .idle
+            return handler(.answers(answers))
+        }
+        phase = .busy(batch)
+        connection.run(batch.statements)
+    }
+
+    private func handle(_ event: SQLEvent) {
+        switch (event, phase) {
+        case (_, .closed):
+            break
+        case (.opened, _):
+            phase = .handshake
+            connection.run([.serverInfo])
+        case (.committed(_, let server), _) where isAnotherServer(server):
+            // Its answers must not count: nothing is known about that server.
+            end("a proxy has routed the connection to another server", kind: .unreachable)
+        case (.committed(let results, let server), .handshake):
+            self.server = server
+            let lookupTime = Nanoseconds((connection.resolvedAt ?? dialledAt) - dialledAt)
+            handleHandshake(Handshake(serverInfo: results.last?.row ?? [], lookupTime: lookupTime))
+        case (.rolledBack(let failure), .handshake):
+            end(failure.reason, kind: failure.outage)
+        case (.committed(let results, _), .busy(var batch)):
+            batch.recordSuccess(results)
+            run(batch)
+        case (.rolledBack(let failure), .busy(var batch)):
+            // The table may have moved, and only a new connection finds it.
+            if failure.scope == .server, let position = failure.statement,
+                batch.statements.dropFirst(position).first == .serverInfo
+            {
+                return end(failure.reason, kind: failure.outage)
+            }
+            batch.recordFailure(failure)
+            run(batch)
+        case (.committed(let results, _), .cleaning):
+            cleaning.end(at: results.first?.row.first.flatMap { $0 })
+            phase = .idle
+        case (.rolledBack, .cleaning):
+            cleaning.fail(at: time.nanoseconds)
+            phase = .idle
+        case (.message(let key, let payload), _):
+            if let message = Channel.Message(payload) { handler(.pushes([.message(message, key: key)])) }
+        case (.closed(let reason, let kind), _):
+            phase = .closed
+            handler(.closed(reason: reason, kind: kind))
+        case (.committed, _), (.rolledBack, _):
+            preconditionFailure("received a result with no transaction in progress")
+        }
+    }
+
+    /// Whether a transaction ran on another server than the handshake did.
+    private func isAnotherServer(_ other: SQLResult?) -> Bool { server != nil && other != server }
+
+    private func handleHandshake(_ handshake: Handshake) {
+        if case .unfit(let reason) = handshake { return end(reason, kind: .turnedAway) }
+        phase = .idle
+        handler(.connected(handshake))
+    }
+
+    private func end(_ reason: String, kind: Outage) {
+        close(discardUnsent: true)
+        handler(.closed(reason: reason, kind: kind))
+    }
+}

@@ -1,0 +1,55 @@
+internal import RedlockCore
+internal import RedlockPlatform
+
+extension Handshake {
+    static let replicaColumn = 9
+
+    /// Reads what a SQL server and its table say about themselves. The columns of ``SQLStatement/serverInfo`` are, in this order:
+    ///
+    /// 1. why the server gives no locks, with what to change; null if there is no such reason;
+    /// 2. whether it is a replica;
+    /// 3. the column `token` of the table's version row, which names the version;
+    /// 4. the holder of that row, which is the ``DataLossMarker``; empty in a new table;
+    /// 5. the server's clock, in microseconds since 1970;
+    /// 6. whether every commit is on the disk before it is answered;
+    /// 7. the name of the server and its table. A restart keeps it. A replica has another one, also after its promotion;
+    /// 8. the name of this process of the server;
+    /// 9. the name of its Galera cluster; null for a standalone server;
+    /// 10. the number of its replicas; null if this user cannot count them.
+    init(serverInfo row: [String?], lookupTime: Nanoseconds = .zero) {
+        guard row.count == 10, let server = row[6], let process = row[7] else {
+            self = .unfit("the server did not identify itself")
+            return
+        }
+        if let reason = Self.unfitness(problem: row[0], version: row[2]) {
+            self = .unfit(reason)
+            return
+        }
+        let isDurable = row[5] == "1"
+        let cluster = row[8]
+        let incarnation = cluster ?? (isDurable ? server : server + process)
+        var serverInfo = ServerInfo(
+            name: cluster ?? process, incarnation: String(incarnation.utf8.digest, radix: 16),
+            clock: Answer.clock(microseconds: row[4].flatMap { Int64($0) }).wallClock,
+            marker: row[3] == "" ? nil : row[3])
+        serverInfo.lookupTime = lookupTime
+        serverInfo.isReplica = row[1] == "1"
+        serverInfo.replicas = row[Self.replicaColumn].flatMap { UInt16($0) }.map {
+            ServerInfo.Replicas(following: Int($0))
+        }
+        if !isDurable { serverInfo.remarks = [Self.notDurable] }
+        self = .server(serverInfo)
+    }
+
+    private static func unfitness(problem: String?, version: String?) -> String? {
+        if let problem { return "cannot store locks: \(problem.excerpt())" }
+        guard let version else { return SQLServer.versionRowMissing }
+        guard version != SQLServer.tableVersion else { return nil }
+        return "the table redlock has an incompatible format; this client needs '\(SQLServer.tableVersion)'"
+    }
+
+    private static let notDurable = ServerInfo.Remark(
+        seen: "the server can lose commits in a crash",
+        risk: "After each restart, new locks wait until the quarantine ends.",
+        change: "Check the settings listed under Durability in docs/stores.md.")
+}

@@ -1,0 +1,136 @@
+package import RedlockCore
+package import RedlockIO
+
+#if PostgreSQL || MySQL
+internal import RedlockPlatform
+#endif
+
+/// The links to nodes that are SQL servers.
+package final class SQLTransport: Transport {
+    /// Subscriptions of one client at one node. The server searches all of them for each message.
+    static let subscriptions = 1_000
+
+    private struct Node {
+        var server: SQLServer
+        var connections = ConnectionSet<SQLNodeConnection>()
+        var listener: SQLNodeConnection?
+        var subscriptions = 0
+        /// Asks the listener for releases, if it cannot subscribe to them.
+        var poller: SQLPoller?
+    }
+
+    private let loop: EventLoop
+    private let label: String
+    private var nodes: [Node]
+
+    /// - Parameter addresses: Those of other stores are never used.
+    package init(to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous) {
+        self.loop = loop
+        label = identity.label
+        nodes = addresses.map { Node(server: SQLServer($0, name: identity.connectionName, loop: loop)) }
+    }
+
+    /// Loads the client library of a node, and blocks for that long. Returns why it cannot be used.
+    package static func prepare(_ address: NodeAddress) -> String? {
+        #if PostgreSQL
+        if address.store == .postgreSQL { return libpqLibrary.failure }
+        #endif
+        #if MySQL
+        if address.store == .mariaDB { return libmariadbLibrary.failure }
+        #endif
+        return nil
+    }
+
+    // MARK: Opening and closing
+
+    private func makeConnection(
+        to server: SQLServer, isForPrimaryCheck: Bool = false, _ handler: @escaping (ConnectionEvent) -> Void
+    )
+        -> SQLNodeConnection
+    {
+        SQLNodeConnection(
+            loop: loop, by: { server.connection(loop, isForPrimaryCheck: isForPrimaryCheck, $0) }, handler: handler)
+    }
+
+    package func use(_ credentials: Secret, at node: Int) {
+        nodes[node].server.address.use(credentials)
+    }
+
+    package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (ConnectionEvent) -> Void) {
+        let connection = makeConnection(
+            to: nodes[node].server, isForPrimaryCheck: nodes[node].connections.current != nil, handler)
+        nodes[node].connections.add(connection, as: id)
+        connection.open()
+    }
+
+    package func select(_ node: Int, id: ConnectionID) { nodes[node].connections.select(id) }
+
+    package func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        nodes[node].connections.remove(id)?.close(discardUnsent: discardUnsent)
+    }
+
+    package func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) {
+        let canListen = nodes[node].connections.current?.canListen ?? nodes[node].server.store.capabilities.hasChannels
+        let poller = canListen ? nil : SQLPoller(handler: handler)
+        let listener = makeConnection(to: nodes[node].server, poller?.handle ?? { handler($0.ofListener) })
+        nodes[node].listener = listener
+        nodes[node].poller = poller
+        nodes[node].subscriptions = 0
+        listener.open()
+    }
+
+    package func stopListening(_ node: Int) {
+        nodes[node].listener?.close(discardUnsent: true)
+        nodes[node].listener = nil
+        nodes[node].poller = nil
+    }
+
+    package func close() {
+        for node in nodes.indices {
+            nodes[node].connections = ConnectionSet()
+            nodes[node].listener = nil
+            nodes[node].poller = nil
+        }
+    }
+
+    // MARK: Sending
+
+    package func send(_ command: Command, to nodes: NodeSet) {
+        for node in nodes {
+            if command.setsKey { self.nodes[node].poller?.assumeHeld(command.key) }
+            let server = self.nodes[node].server
+            self.nodes[node].connections.current?.take(
+                SQLCommandPlan(command, of: server.store.capabilities, label: label))
+        }
+    }
+
+    package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
+        if let poller = nodes[node].poller { return poller.subscribe(isWanted, to: key) }
+        nodes[node].subscriptions += isWanted ? 1 : -1
+        let isRefused = isWanted && nodes[node].subscriptions > Self.subscriptions
+        nodes[node].listener?.take(
+            isRefused
+                ? .refusedSubscription("more than \(Self.subscriptions) subscriptions")
+                : .subscription(isWanted, to: key))
+    }
+
+    package func flush() {
+        // Answers may come at once, and lead to more commands for a node that has been flushed already.
+        repeat {
+            flushEach()
+        } while nodes.contains(where: { $0.connections.current?.hasWork == true || $0.listener?.hasWork == true })
+    }
+
+    private func flushEach() {
+        for node in nodes.indices {
+            nodes[node].connections.current?.flush()
+            for plan in nodes[node].poller?.questions(at: loop.time.nanoseconds) ?? [] {
+                nodes[node].listener?.take(plan)
+            }
+            nodes[node].listener?.flush()
+        }
+    }
+
+    /// ``flush()`` asks what is due then.
+    package var deadline: Int64? { nodes.compactMap { $0.poller?.deadline }.min() }
+}

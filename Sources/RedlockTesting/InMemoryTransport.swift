@@ -1,0 +1,332 @@
+public import Redlock
+internal import RedlockCore
+internal import RedlockIO
+internal import RedlockNodeModel
+internal import RedlockPlatform
+
+/// The links of one `Redlock` to nodes in memory. Used only on its event loop, except for ``nodesChanged()``.
+final class InMemoryTransport: Transport, @unchecked Sendable {
+    fileprivate enum Request {
+        case shakeHands
+        case command(Command, on: ResourceKey)
+        case subscribe(Bool, channel: [UInt8])
+    }
+
+    fileprivate struct Connection {
+        var handler: (ConnectionEvent) -> Void
+        /// The server that it was opened to.
+        let run: Int
+        var isOpen = false
+        var selectedAs: ConnectionID?
+        /// Requests without an answer, oldest first, and when each is due.
+        var requests: [(request: Request, due: Int64)] = []
+    }
+
+    private enum Kind: Hashable, Comparable {
+        case commands
+        case subscriptions
+        case dial(number: UInt64)
+    }
+
+    private let shared: InMemoryNodes
+    private let loop: EventLoop
+    /// The number of this client's label.
+    private let client: UInt32
+    /// For each node.
+    private var connections: [[Kind: Connection]]
+    /// Whether a request waits for its time.
+    private var isAnyDelayed = false
+    /// Nodes with requests that ``flush()`` has not served yet.
+    private var touched = NodeSet()
+
+    init(to nodes: InMemoryNodes, loop: EventLoop, label: String) {
+        shared = nodes
+        self.loop = loop
+        connections = Array(repeating: [:], count: nodes.count)
+        client = nodes.state.withLock { $0.number(of: label) }
+        nodes.state.withLock { state in
+            state.transports.removeAll { $0.transport == nil }
+            state.transports.append(InMemoryNodes.WeakTransport(transport: self))
+        }
+    }
+
+    /// Serves all links again, because a node has changed. Any thread may call it.
+    func nodesChanged() {
+        loop.perform { [weak self] in
+            guard let self else { return }
+            for node in self.connections.indices { self.serve(node) }
+        }
+    }
+
+    // MARK: Opening and closing
+
+    func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (ConnectionEvent) -> Void) {
+        open(node, kind: .dial(number: id.number), handler)
+    }
+
+    func select(_ node: Int, id: ConnectionID) {
+        connections[node][.commands] = connections[node].removeValue(forKey: .dial(number: id.number))
+        connections[node][.commands]?.selectedAs = id
+    }
+
+    func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        connections[node][connections[node][.commands]?.selectedAs == id ? .commands : .dial(number: id.number)] = nil
+    }
+
+    func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) {
+        open(node, kind: .subscriptions, handler)
+    }
+
+    func stopListening(_ node: Int) {
+        connections[node][.subscriptions] = nil
+        unsubscribeAll(node)
+    }
+
+    private func open(_ node: Int, kind: Kind, _ handler: @escaping (ConnectionEvent) -> Void) {
+        let (isRunning, run, delay) = shared.state.withLock {
+            ($0.nodes[node].isRunning, $0.nodes[node].run, $0.nodes[node].delay)
+        }
+        guard isRunning else { return handler(.closed(reason: "connection refused", kind: .refused)) }
+        var connection = Connection(handler: handler, run: run)
+        connection.requests.append((.shakeHands, shared.time.nanoseconds + delay))
+        isAnyDelayed = isAnyDelayed || delay > 0
+        connections[node][kind] = connection
+        touched.insert(node)
+    }
+
+    // MARK: Sending
+
+    func send(_ command: Command, to nodes: NodeSet) {
+        let key = ResourceKey(bytes: command.key)
+        for node in nodes { add(.command(command, on: key), node: node, kind: .commands) }
+    }
+
+    func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
+        add(.subscribe(isWanted, channel: Channel.name(of: key)), node: node, kind: .subscriptions)
+    }
+
+    private func add(_ request: Request, node: Int, kind: Kind) {
+        guard connections[node][kind]?.isOpen == true else { return }
+        connections[node][kind]?.requests.append((request, .min))
+        touched.insert(node)
+    }
+
+    func flush() {
+        while !touched.isEmpty {
+            let nodes = touched
+            touched = NodeSet()
+            // All nodes execute at once, and before any answers. So a test that has its lease finds the key on each of them.
+            let results = shared.state.withLock { state in
+                nodes.map { execute($0, kind: .commands, state: &state) }
+            }
+            for (node, result) in zip(nodes, results) {
+                deliver(result, node: node, kind: .commands)
+                serveOthers(node)
+            }
+        }
+    }
+
+    var deadline: Int64? {
+        guard isAnyDelayed else { return nil }
+        // A node that hangs is not waited for: `nodesChanged()` is called when it resumes.
+        let hanging = shared.state.withLock { $0.nodes.map(\.hangs) }
+        let waiting = connections.indices.filter { !hanging[$0] }
+            .flatMap { connections[$0].values }
+            .compactMap { $0.requests.first?.due }.filter { $0 > .min }
+        isAnyDelayed = !waiting.isEmpty || hanging.contains(true)
+        return waiting.min()
+    }
+
+    func handleTimer() {
+        for node in connections.indices { serve(node) }
+    }
+
+    func close() {
+        for index in connections.indices { connections[index] = [:] }
+    }
+
+    // MARK: Serving
+
+    private func serve(_ node: Int) {
+        // The commands come first, so that a dial does not replace a connection that was about to answer.
+        serve(node, kind: .commands)
+        serveOthers(node)
+    }
+
+    private func serveOthers(_ node: Int) {
+        for kind in connections[node].keys.filter({ $0 != .commands }).sorted() { serve(node, kind: kind) }
+    }
+
+    private func serve(_ node: Int, kind: Kind) {
+        guard connections[node][kind] != nil else { return }
+        deliver(shared.state.withLock { execute(node, kind: kind, state: &$0) }, node: node, kind: kind)
+    }
+
+    /// What a node has to say on one link.
+    private struct Output {
+        var isOver = false
+        var handshake: Handshake?
+        var answers: [Answer] = []
+        var pushes: [Push] = []
+        var messages: [(Channel.Message, [UInt8], [InMemoryTransport])] = []
+        var hasWaiters = false
+    }
+
+    /// Has the node execute what is due; nil if there is no link.
+    private func execute(_ node: Int, kind: Kind, state: inout InMemoryNodes.State) -> Output? {
+        guard connections[node][kind] != nil else { return nil }
+        var output = Output(hasWaiters: !state.waiters.isEmpty)
+        output.isOver = !state.nodes[node].isRunning || state.nodes[node].run != connections[node][kind]!.run
+        guard !output.isOver, !state.nodes[node].hangs else { return output }
+        // The time is read under the lock. An earlier reading would look like a clock that was set back, which ends queue entries.
+        let now = shared.now
+        // The requests are moved out of the link and back, so that the array is not copied.
+        var requests: [(request: Request, due: Int64)] = []
+        swap(&requests, &connections[node][kind]!.requests)
+        var answered = 0
+        output.answers.reserveCapacity(requests.count)
+        let delay = state.nodes[node].delay
+        while answered < requests.count {
+            if requests[answered].due == .min, delay > 0 {
+                for index in answered..<requests.count where requests[index].due == .min {
+                    requests[index].due = now.time + delay
+                }
+                isAnyDelayed = true
+            }
+            guard requests[answered].due <= now.time else { break }
+            state.changes += 1
+            switch requests[answered].request {
+            case .shakeHands:
+                output.handshake = state.nodes[node].handshake(at: now, index: node, keepsKeys: shared.keepsKeys)
+            case .command(let command, _) where command.operation == .ask(.identity):
+                output.answers.append(
+                    .identity(state.nodes[node].handshake(at: now, index: node, keepsKeys: shared.keepsKeys)))
+            case .command(let command, let key):
+                var published: [(message: Channel.Message, name: [UInt8])] = []
+                let answer = state.nodes[node].execute(command, on: key, at: now, client: client) {
+                    published.append(($0, $1))
+                }
+                output.answers.append(command.verb == nil ? state.labelled(answer, key: key, node: node) : answer)
+                for (message, name) in published {
+                    let listeners = state.nodes[node].subscribers[Channel.name(of: name)]?.compactMap(\.transport) ?? []
+                    if !listeners.isEmpty { output.messages.append((message, name, listeners)) }
+                }
+            case .subscribe(let isWanted, let channel):
+                state.nodes[node].subscribe(isWanted, transport: self, to: channel)
+                output.pushes.append(isWanted ? .subscribed : .unsubscribed)
+            }
+            answered += 1
+        }
+        requests.removeFirst(answered)
+        swap(&requests, &connections[node][kind]!.requests)
+        return output
+    }
+
+    private func deliver(_ output: Output?, node: Int, kind: Kind) {
+        guard let output else { return }
+        defer { if output.hasWaiters { shared.checkWaiters() } }
+        if output.isOver { return end(node, kind: kind) }
+        if let handshake = output.handshake { handleHandshake(node, kind: kind, handshake: handshake) }
+        if !output.answers.isEmpty { connections[node][kind]?.handler(.answers(output.answers)) }
+        if !output.pushes.isEmpty { connections[node][kind]?.handler(.pushes(output.pushes)) }
+        for (message, name, listeners) in output.messages {
+            for listener in listeners {
+                listener.deliver(.message(message, key: name), from: node)
+            }
+        }
+    }
+
+    private func handleHandshake(_ node: Int, kind: Kind, handshake: Handshake) {
+        connections[node][kind]?.isOpen = true
+        connections[node][kind]?.handler(.connected(handshake))
+    }
+
+    private func end(_ node: Int, kind: Kind) {
+        guard let connection = connections[node][kind] else { return }
+        connections[node][kind] = nil
+        if kind == .subscriptions { unsubscribeAll(node) }
+        connection.handler(.closed(reason: "the node closed the connection", kind: .unreachable))
+    }
+
+    /// Delivers a published message. Any thread may call it.
+    private func deliver(_ push: Push, from node: Int) {
+        loop.perform { [weak self] in
+            guard let self, let connection = self.connections[node][.subscriptions], connection.isOpen else { return }
+            connection.handler(.pushes([push]))
+        }
+    }
+
+    private func unsubscribeAll(_ node: Int) {
+        shared.state.withLock { state in
+            for channel in state.nodes[node].subscribers.keys {
+                state.nodes[node].subscribe(false, transport: self, to: channel)
+            }
+        }
+    }
+}
+
+extension InMemoryNodes.State {
+    /// A number for the label, by which keys remember it. Clients with the same label share it.
+    mutating func number(of label: String) -> UInt32 {
+        if let index = labels.firstIndex(of: label) { return UInt32(index) }
+        labels.append(label)
+        return UInt32(labels.count - 1)
+    }
+
+    /// The value of a key as a server stores it: the owner ID and the label.
+    func labelled(_ answer: Answer, key: ResourceKey, node: Int) -> Answer {
+        guard case .key(var report) = answer else { return answer }
+        let label = labels[nodes[node].client(of: key)]
+        switch report.value {
+        case .lock(let ownerID, _): report.value = .lock(ownerID, label: label)
+        case .sharedHolders(let want, var sharedHolders) where !sharedHolders.isEmpty:
+            sharedHolders[sharedHolders.count - 1].label = label
+            report.value = .sharedHolders(want, sharedHolders)
+        case .sharedHolders, .reserved, .other, nil: break
+        }
+        return .key(report)
+    }
+}
+
+extension InMemoryNodes.Node {
+    /// Adds or removes a subscriber. Links that are gone are removed too.
+    mutating func subscribe(_ isWanted: Bool, transport: InMemoryTransport, to channel: [UInt8]) {
+        subscribers[channel]?.removeAll { $0.transport == nil || $0.transport === transport }
+        if isWanted { subscribers[channel, default: []].append(InMemoryNodes.WeakTransport(transport: transport)) }
+        if subscribers[channel]?.isEmpty == true { subscribers[channel] = nil }
+    }
+}
+
+extension Redlock {
+    /// Creates a client of in-memory nodes, for tests. The client runs the production code and uses the nodes' clock.
+    /// It is connected when the initializer returns, unless the nodes are down or slow. It writes nothing to standard error.
+    ///
+    /// - Throws: `RedlockError` with the code `invalidArgument` for a setting out of its range, or with `system` if the process
+    ///   may not open another file descriptor: the event loop needs three.
+    public convenience init(
+        nodes: InMemoryNodes, configuration: Configuration = Configuration()
+    ) throws(RedlockError) {
+        var configuration = configuration
+        configuration.logsWarnings = false
+        let names = nodes.map(\.name)
+        try self.init(nodes: names, databases: names, configuration: configuration, time: nodes.time) {
+            loop, _ in
+            InMemoryTransport(to: nodes, loop: loop, label: configuration.holder.identity.label)
+        }
+        nodes.adopt(keyPrefix: configuration.keyPrefixBytes)
+        // Otherwise a test that stops a node in its next line would race with the first connection.
+        waitForEventLoops()
+    }
+
+    /// Creates a client of in-memory nodes, runs `body` with it, and shuts it down, even if `body` throws.
+    ///
+    /// - Returns: The value that `body` returned.
+    /// - Throws: The error that `body` threw, or what the initializer throws.
+    public static func withClient<Value>(
+        nodes: InMemoryNodes, configuration: Configuration = Configuration(),
+        isolation: isolated (any Actor)? = #isolation, _ body: (Redlock) async throws -> Value
+    ) async throws -> Value {
+        let redlock = try Redlock(nodes: nodes, configuration: configuration)
+        return try await redlock.shuttingDown { try await body(redlock) }
+    }
+}

@@ -1,0 +1,110 @@
+import RedlockCore
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockRedis
+
+/// The order of replies within one write, which a test cannot control on a real server. FailoverServiceTests has a real `FLUSHALL`.
+@Suite("The check of a node's marker after lock commands", .throttled(.computation))
+struct MarkerCheckTests {
+    private static let acquire = Command.Operation.verb(.acquire(milliseconds: 1))
+    private static let marker = Reply.text("record")
+
+    private var reader = AnswerReader()
+    private var answers: [Answer] = []
+
+    init() { reader.markerCheck = MarkerCheck(marker: Self.marker) }
+
+    /// Returns whether the write ends with a read of the record.
+    @discardableResult
+    private mutating func write(_ operations: Command.Operation...) -> Bool {
+        reader.expect(operations.map { AnswerReader.Expectation($0) })
+        return reader.expectMarkerIfNeeded()
+    }
+
+    private mutating func receive(_ replies: Reply...) throws {
+        for reply in replies { try reader.read(reply, into: &answers) }
+    }
+
+    private mutating func receiveProbe(marker: Reply) throws {
+        try receive(.text("run_id:a"), .text("role:master"), .list([.text("1700000000"), .text("0")]), marker)
+    }
+
+    @Test("Only a write with lock commands ends with a read of the marker")
+    mutating func readsOnce() {
+        let reads = [
+            write(.ask(.clock)), write(Self.acquire, Self.acquire), write(),
+            write(.replaceMarker("first", insteadOf: nil)),
+            write(Self.acquire, .ask(.clock)),
+        ]
+        #expect(reads == [false, true, false, false, true])
+    }
+
+    @Test("A grant waits for the marker, and no later answer overtakes it")
+    mutating func order() throws {
+        write(
+            .replaceMarker("first", insteadOf: nil), Self.acquire, .replaceMarker("new", insteadOf: nil),
+            .verb(.release()))
+        try receive(.error("ERR first"), .ok, .integer(0), .integer(1))
+        #expect(answers == [.failed(.other, "ERR first")])
+        try receive(Self.marker)
+        #expect(answers.dropFirst() == [.granted, .refused(), .released])
+    }
+
+    @Test("Each of several writes in flight waits for its own read of the marker")
+    mutating func pipelined() throws {
+        write(Self.acquire)
+        write(.verb(.release()))
+        try receive(.ok, Self.marker, .integer(1))
+        #expect(answers == [.granted])
+        write(.verb(.extend(milliseconds: 1)))
+        try receive(Self.marker, .integer(0), Self.marker)
+        #expect(answers == [.granted, .released, .missing])
+    }
+
+    @Test(
+        "A grant is discarded if the marker is missing, different or unreadable",
+        arguments: [Reply.null, .text("other"), .error("LOADING")])
+    mutating func changed(marker: Reply) throws {
+        write(Self.acquire)
+        #expect(throws: ReplyReader.ProtocolError.markerChanged) { try receive(.ok, marker) }
+        #expect(answers.isEmpty)
+    }
+
+    @Test("The answers of a batch script wait for the marker too")
+    mutating func batch() throws {
+        reader.expect([AnswerReader.Expectation(.verb(.release()), count: 3)])
+        write()
+        try receive(.list([1, 0, 0].map { .integer($0) }))
+        #expect(answers.isEmpty)
+        try receive(Self.marker)
+        #expect(answers == [.released, .missing, .missing])
+    }
+
+    @Test("A new marker that a probe has reported is valid for later grants")
+    mutating func probeBeforeGrant() throws {
+        write(.ask(.identity), Self.acquire)
+        try receiveProbe(marker: .text("new"))
+        try receive(.ok, .text("new"))
+        #expect(answers.count == 2 && answers.last == .granted)
+    }
+
+    @Test("A probe that finds a new marker discards the grant before it")
+    mutating func probeAfterGrant() throws {
+        write(Self.acquire, .ask(.identity))
+        try receive(.ok)
+        #expect(throws: ReplyReader.ProtocolError.markerChanged) { try receiveProbe(marker: .null) }
+        #expect(answers.isEmpty)
+    }
+
+    @Test("The reply to a repeated AUTH is not taken for the marker or for a grant")
+    mutating func signInAgain() throws {
+        write(.verb(.release()))
+        try receive(.integer(1))
+        let skips = [reader.skipNextExpected(), reader.skipNextExpected()]
+        #expect(skips == [true, false], "only one AUTH is in flight")
+        write(Self.acquire)
+        try receive(Self.marker, .ok, .null, Self.marker)
+        #expect(answers.map(\.vote) == [.granted, .heldByAnother])
+    }
+}

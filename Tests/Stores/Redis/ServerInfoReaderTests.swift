@@ -1,0 +1,112 @@
+import RedlockCore
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockRedis
+
+@Suite(.throttled(.computation))
+struct ServerInfoReaderTests {
+    private static let time = Reply.list([.text("1700000000"), .text("5")])
+    private static let primary = "run_id:a\r\nuptime_in_seconds:18\r\nrole:master\r\n"
+
+    private func handshake(_ info: String, time: Reply = time, marker: Reply = .null) throws -> Handshake {
+        try ServerInfoReader.handshake([.text(info), .text(""), time, marker])
+    }
+
+    private func serverInfo(_ info: String, time: Reply = time, marker: Reply = .null) throws -> ServerInfo {
+        try handshake(info, time: time, marker: marker).primary.get()
+    }
+
+    @Test("INFO, TIME and the marker give the server info")
+    func readFacts() throws {
+        var expected = ServerInfo(
+            name: "a", incarnation: "a", clock: .microseconds(1_700_000_000_000_005),
+            marker: "text")
+        expected.uptime = .seconds(18)
+        #expect(try serverInfo(Self.primary + "master_replid2:0000\r\n", marker: .text("text")) == expected)
+    }
+
+    @Test("A master_replid2 changes the server's identity")
+    func promotion() throws {
+        let serverInfo = try serverInfo(Self.primary + "master_replid2:b\r\n")
+        #expect(serverInfo.name == "a" && serverInfo.incarnation == "a/b")
+    }
+
+    @Test(
+        "The replicas that are online are listed, and follow if their lag is at most 1 s",
+        arguments: [
+            ("", nil),
+            ("connected_slaves:0 repl_backlog_active:1", .init(following: 0)),
+            (
+                "connected_slaves:2 slave0:state=online,lag=0 slave1:state=online,lag=1,type=replica",
+                .init(following: 2)
+            ),
+            ("connected_slaves:2 slave0:state=online,lag=0 slave1:state=online,lag=2", .init(following: 1, lagging: 1)),
+            ("connected_slaves:1 slave0:state=wait_bgsave,lag=0", .init(following: 0)),
+            ("connected_slaves:1", .init(following: 0)),
+        ] as [(String, ServerInfo.Replicas?)])
+    func replicas(fields: String, replicas: ServerInfo.Replicas?) throws {
+        #expect(try serverInfo(Self.primary + fields.replacing(" ", with: "\r\n")).replicas == replicas)
+    }
+
+    @Test("A server keeps its recorded identity after it has cleared master_replid2", arguments: ["a/b", "c/b"])
+    func forgottenID(recorded: String) throws {
+        let serverInfo = try serverInfo(Self.primary, marker: .text("\(recorded) 1 empty 0"))
+        #expect(serverInfo.incarnation == (recorded == "a/b" ? "a/b" : "a"))
+    }
+
+    @Test(
+        "Replicas and Sentinels are refused as lock nodes",
+        arguments: ["role:slave", "role:replica", "redis_mode:sentinel", "server_mode:sentinel"])
+    func unfit(field: String) throws {
+        let handshake = try handshake("run_id:a\r\n\(field)\r\n")
+        #expect(throws: NodeError.self) { try handshake.primary.get() }
+    }
+
+    @Test(
+        "A server without a usable run ID or role has no identity, but its data-loss marker is still read",
+        arguments: [
+            ("role:master", "run_id"), ("run_id:\r\nrole:master", "run_id"), ("run_id:a b\r\nrole:master", "run_id"),
+            ("run_id:\u{1b}[2J\r\nrole:master", "run_id"), ("run_id:a", "role"), ("run_id:a\r\nrole:king", "role"),
+        ])
+    func unidentified(info: String, lacking: String) throws {
+        let serverInfo = try serverInfo(info + "\r\nuptime_in_seconds:18\r\n", marker: .text("unknown 1 empty 0"))
+        #expect(serverInfo.incarnation == nil && serverInfo.ownMarker != nil)
+        #expect(serverInfo.hidden == "INFO lacks \(lacking)")
+    }
+
+    @Test(
+        "If INFO, TIME or the data-loss marker is denied, the fields that depend on it are unknown",
+        arguments: ["NOPERM no permissions", "ERR unknown command", "NOAUTH Authentication required.", "FORBIDDEN"])
+    func denied(error: String) throws {
+        let blind = try ServerInfoReader.handshake(Array(repeating: .error(error), count: 7)).primary.get()
+        #expect(blind.hidden == "INFO: \(error)" && blind.name == nil)
+        #expect(try serverInfo(Self.primary, time: .error(error), marker: .text("a 1 empty 0")).ownMarker == nil)
+        #expect(try serverInfo(Self.primary, marker: .error(error)).clock == nil)
+    }
+
+    @Test(
+        "After a temporary error the client asks again",
+        arguments: [
+            ("LOADING Redis is loading", ServerInfoReader.NotReady.Cause.loading), ("BUSY Redis is busy", .script),
+            ("MASTERDOWN Link is down", .other), ("no upstream host", .other), ("ERR backend timed out", .other),
+        ])
+    func trouble(error: String, cause: ServerInfoReader.NotReady.Cause) {
+        #expect(throws: ServerInfoReader.NotReady(cause: cause, reason: "INFO: \(error)")) {
+            try ServerInfoReader.handshake(Array(repeating: .error(error), count: 4))
+        }
+    }
+
+    @Test("A server that answers INFO while it loads its data is not ready")
+    func loading() {
+        #expect(throws: ServerInfoReader.NotReady.self) { try handshake(Self.primary, marker: .error("LOADING wait")) }
+    }
+
+    @Test(
+        "A server counts as evicting only with both maxmemory and an eviction policy",
+        arguments: [(1, "volatile-lru", true), (0, "volatile-lru", false), (1, "noeviction", false)])
+    func eviction(limit: Int, policy: String, evicts: Bool) throws {
+        let serverInfo = try serverInfo(Self.primary + "maxmemory:\(limit)\r\nmaxmemory_policy:\(policy)\r\n")
+        #expect(serverInfo.evictionPolicy == (evicts ? policy : nil))
+    }
+}

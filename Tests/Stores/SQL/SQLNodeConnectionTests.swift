@@ -1,0 +1,76 @@
+import RedlockCore
+import RedlockIO
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockSQL
+
+@Suite("The connection to a SQL node", .throttled(.computation))
+struct SQLNodeConnectionTests {
+    /// A server that ends each transaction before the call returns.
+    private final class FastConnection: SQLConnection {
+        let handler: (SQLEvent) -> Void
+        var transactions: [[SQLStatement]] = []
+        var isClosed = false
+        let canListen = false
+
+        static let serverInfo: [String?] = [
+            nil, "0", SQLServer.tableVersion, "", "1", "1", "server", "process", nil, "0",
+        ]
+
+        init(_ handler: @escaping (SQLEvent) -> Void) {
+            self.handler = handler
+        }
+
+        var resolvedAt: Int64?
+
+        func open() { handler(.opened) }
+
+        func run(_ statements: [SQLStatement]) {
+            transactions.append(statements)
+            let results = statements.map {
+                $0 == .serverInfo ? SQLResult(row: Self.serverInfo) : SQLResult(row: ["1", "1", "1"], changed: 1)
+            }
+            handler(.committed(results))
+        }
+
+        func close(discardUnsent: Bool) { isClosed = true }
+    }
+
+    @Test("One flush sends all batches to a server that ends each transaction at once")
+    func manyBatches() throws {
+        var answers = 0
+        let connection = SQLNodeConnection(loop: try EventLoop(), by: FastConnection.init) {
+            if case .answers(let more) = $0 { answers += more.count }
+        }
+        connection.open()
+        for _ in 0...SQLNodeConnection.commandsPerBatch { connection.take(.holder(of: [1])) }
+        connection.flush()
+        #expect(answers == SQLNodeConnection.commandsPerBatch + 1)
+    }
+
+    @Test(
+        "Releases that are left are sent when the connection closes, also to a server that ends the transaction at once"
+    )
+    func close() throws {
+        let loop = try EventLoop()
+        var made: FastConnection?
+        var replies = 0
+        let connection = SQLNodeConnection(
+            loop: loop,
+            by: {
+                let server = FastConnection($0)
+                made = server
+                return server
+            },
+            handler: { if case .answers = $0 { replies += 1 } })
+        let server = try #require(made)
+        connection.open()
+        let release = Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1))
+        connection.take(SQLCommandPlan(release, of: .postgreSQL))
+        connection.close(discardUnsent: false)
+        #expect(server.transactions.count == 2, "the server info and the release")
+        #expect(server.isClosed)
+        #expect(replies == 0, "a connection that is closed has no events")
+    }
+}
