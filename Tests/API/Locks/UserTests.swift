@@ -3,7 +3,7 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-/// A service that locks, as small as it can be: what docs/guides/testing.md tests.
+/// A service that locks, as small as it can be: what the guide "Testing code that locks" tests.
 actor Payments {
     let redlock: Redlock
     private(set) var paid: [String] = []
@@ -22,7 +22,7 @@ actor Payments {
     }
 }
 
-/// The tests of docs/guides/testing.md, which show how a service that locks is tested.
+/// The tests of the guide "Testing code that locks", which show how a service that locks is tested.
 @Suite("Tests of a service that locks", .throttled(.tasks))
 struct UnitTests {
     @Test("an invoice is paid under the lock")

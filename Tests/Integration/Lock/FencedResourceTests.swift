@@ -6,12 +6,12 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-/// Runs the examples of docs/guides/fencing.md as printed: each refuses a token that is lower than one it has seen.
+/// Runs the examples of the fencing guide as printed: each refuses a token that is lower than one it has seen.
 @Suite("Resources that check a fencing token", .throttled(.servers))
 struct FencedResourceTests {
     /// The last code block in this language on the page.
     private func example(_ language: String) throws -> String {
-        let lines = TextFile.lines(of: "docs/guides/fencing.md")
+        let lines = TextFile.lines(of: "Sources/Redlock/Redlock.docc/Fencing.md")
         let start = try #require(lines.lastIndex { $0 == "```" + language })
         return lines[(start + 1)...].prefix { $0 != "```" }.joined(separator: "\n")
     }
@@ -41,7 +41,7 @@ struct FencedResourceTests {
         let server = try await PostgreSQLServer.start()
         try server.administrate("CREATE TABLE invoice AS SELECT 42 AS id, 0::bigint AS total, 0::bigint AS fence")
         let statement = try #require(
-            TextFile.lines(of: "docs/guides/fencing.md").first { $0.contains("UPDATE invoice SET total = $1") }
+            TextFile.lines(of: "Sources/Redlock/Redlock.docc/Fencing.md").first { $0.contains("UPDATE invoice SET total = $1") }
         )
         .drop { $0 != "U" }.prefix { $0 != "\"" }
         func write(_ total: Int, under lease: FencedLease) throws -> Bool {
