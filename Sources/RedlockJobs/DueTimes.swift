@@ -1,11 +1,13 @@
-/// The times at which a job is due, around the moment at which it starts. All are in milliseconds since 1970, UTC.
+/// The last and the next due time of a scheduled job, relative to the moment at which the job starts. Both are in
+/// milliseconds since 1970, UTC.
 package struct DueTimes: Hashable, Sendable {
     /// The latest due time that is not in the future.
     package var last: Int64
     package var next: Int64
 
-    /// - Parameters:
-    ///   - period: The job is due at its multiples, plus the offset. More than zero.
+    /// Computes the due times around `now` for a job that runs at a fixed interval.
+    ///
+    /// - Parameter period: The interval, greater than zero. The job is due at each multiple of `period`, plus `offset`.
     package init(every period: Int64, offset: Int64, at now: Int64) {
         last = now - ((now - offset) % period + period) % period
         next = last + period
@@ -16,12 +18,12 @@ package struct DueTimes: Hashable, Sendable {
         self.next = next
     }
 
-    /// How long before its time a run may be taken, in milliseconds.
+    /// The maximum time by which a run may start before its due time, in milliseconds.
     package static let clockSkew: Int64 = 10_000
 
-    /// Whether a job that starts now is the run of the next time, and not a late run of the last one.
+    /// Whether a job that starts now is an early run for ``next``, rather than a late run for ``last``.
     ///
-    /// A start that takes the next run cancels it on all machines. So it does that only if this machine's clock may be behind by
-    /// the difference: by ``clockSkew``, and by at most a tenth of the period.
+    /// After an early run, no machine runs the job again at ``next``. So a start counts as early only if a slightly
+    /// slow clock can explain it: ``next`` must be at most ``clockSkew`` away, and at most a tenth of the period.
     package func startsEarly(at now: Int64) -> Bool { next - now <= min(Self.clockSkew, (next - last) / 10) }
 }

@@ -1,24 +1,27 @@
 package import RedlockCore
 
-/// What the holder of a job's lock does, from its grant to its release.
+/// The state machine that the holder of a job's lock follows, from acquiring the lock to releasing it.
 ///
-/// A lock keeps runs apart, but does not stop a late process from repeating one. The rule: *a job's lock is its name. Its holder reads the
-/// job's record, decides whether a run is due, and stores the outcome before it releases.* It also stores the beginning of an attempt,
-/// so that the next holder can count one whose process has died.
+/// A lock keeps runs from overlapping, but does not stop a late process from repeating a run. The rule: *a job locks
+/// its own name. The holder reads the job's record, decides whether a run is due, and stores the outcome before
+/// releasing the lock.* The holder also stores the start of an attempt, so that the next holder can count an attempt
+/// whose process has died.
 ///
-/// A holder's first write has version n + 2, once it has seen version n on a quorum while its lease was valid. Its outcome has n + 3,
-/// once a quorum has n + 2. So of its writes that arrive after its lease, none is higher than the next holder's first one.
+/// Record versions keep a delayed write from overwriting the next holder's record. A holder reads version n from a
+/// quorum while its lease is valid, and writes the start as n + 2. It writes the outcome as n + 3, but only after a
+/// quorum has stored the start. So a delayed write is at most 2 above the version that the next holder reads. That
+/// holder also adds 2, so the delayed write never has a higher version than that holder's first write.
 ///
-/// The machine has no effects. The client carries out each ``Action``, and stops if the lease ends before the work begins.
+/// The machine does no I/O. The client carries out each ``Action``, and stops if the lease ends before the work begins.
 package struct JobMachine: Sendable {
     package enum Action: Sendable {
         /// Send the ``nodeRequest``, and pass the answers to ``JobMachine/receive(_:)``.
         case askNodes
-        /// No quorum has carried out the ``nodeRequest``. Send it again after a pause, or give up.
+        /// The ``nodeRequest`` did not succeed on a quorum. Send it again after a backoff, or give up.
         case retry([Vote])
         /// Do the work, and call ``JobMachine/finish(_:at:)``.
         case work(RunAttempt)
-        /// Release the lock without any work.
+        /// Release the lock without running the job.
         case decline(RunRequest.Reason)
         /// The outcome is stored. Release the lock.
         case release
@@ -40,14 +43,15 @@ package struct JobMachine: Sendable {
     private var hasFailedOnce = false
     private var record = JobRecord()
 
-    /// An attempt of an earlier holder that was found without an outcome. This holder reports it.
+    /// An earlier holder's attempt that has no recorded outcome. The current holder reports this attempt to observers.
     package private(set) var abandoned: RunAttempt?
-    /// The due times of the runs that nobody will do. This holder reports them.
+    /// The due times of the runs that were missed and will never be performed. The current holder reports these runs to
+    /// observers.
     package private(set) var skipped: Range<Int64>?
 
-    /// The first action is ``Action/askNodes``.
+    /// Creates the machine for a holder that has just acquired the lock. The first action is ``Action/askNodes``.
     ///
-    /// - Parameter now: The wall clock in milliseconds since 1970, here and below.
+    /// - Parameter now: The wall clock in milliseconds since 1970, as in all methods of this type.
     package init(_ request: RunRequest, lock: [UInt8], holder: RunAttempt.Holder, quorum: Quorum, at now: Int64) {
         self.request = request
         self.holder = holder
@@ -64,9 +68,11 @@ package struct JobMachine: Sendable {
             case .writingBack(let reading): .send(reading.writeBacks)
             case .writing(let commands, _): .send(commands)
             }
-        // The fastest quorum may have a node whose record cannot be read.
+        // After a failure, wait for all nodes instead of only the fastest quorum. One of the fastest nodes may have an
+        // unreadable record, and a slower node must then complete the quorum.
         request.endsAtQuorum = !hasFailedOnce
-        // On a slow server, each retry would time out as the first try has.
+        // When retrying, keep waiting for a quorum beyond the usual timeout. Otherwise every retry would time out on a
+        // slow server.
         request.waitsForLateReplies = hasFailedOnce
         return request
     }
@@ -85,7 +91,7 @@ package struct JobMachine: Sendable {
         }
     }
 
-    /// Takes the outcome of the work, and returns the attempt with it. The next action is ``Action/askNodes``.
+    /// Records the outcome of the work, and returns the completed attempt. The next action is ``Action/askNodes``.
     @discardableResult
     package mutating func finish(_ outcome: RunAttempt.Outcome, at now: Int64) -> RunAttempt {
         guard case .writing(_, then: .work(var attempt)) = state else { preconditionFailure("no attempt has begun") }
@@ -111,7 +117,8 @@ package struct JobMachine: Sendable {
             abandoned = latest.afterLease
             record.add(latest.afterLease)
         }
-        // A long attempt may have outlived the key of its run.
+        // Find the previous attempt at this run. It is normally stored under the run's key, but that key may have
+        // expired during a long attempt. In that case, use the abandoned attempt from the job's record.
         let previous = [ofRun.latest?.afterLease, abandoned].compactMap { $0 }.first { $0.run.name == request.run.name }
         switch request.decide(after: previous, in: record, at: grantedAt) {
         case .begin(let number):
@@ -144,7 +151,8 @@ package struct JobMachine: Sendable {
         let pendingFrom = record.pendingFrom
         record.add(attempt)
         guard !request.isRerun || attempt.outcome == .succeeded else {
-            // The status shows the attempt, but a run that was done stays done.
+            // This is a forced rerun that has not succeeded. Write only the job's key, so that the job's status shows
+            // the attempt. Leave the run's key unchanged, because it may record an earlier success.
             record.pendingFrom = pendingFrom
             state = .writing([.write(record, under: jobKey, for: nil)], then: next)
             return

@@ -4,11 +4,14 @@ internal import RedlockJSON
 // A record is stored as JSON, so that an operator can read it with the store's own client.
 
 extension JobRecord {
-    /// It is above every version that a record reaches by counting.
+    /// The offset that is added to the stored version of a successful run, so that a success ranks above all other
+    /// outcomes. No record can reach this version by normal increments.
     private static let successRank: Int64 = 500_000_000_000_000
 
-    /// The version by which a node orders the record. Under the key of a run, only a success may replace a success. Counting cannot ensure
-    /// that, because versions begin again when the nodes lose their data.
+    /// Returns the version to store with the record. A node compares these versions to decide which record is newer.
+    ///
+    /// Under a run's key, ``successRank`` is added to the version of a success, so that a failure can never replace a
+    /// success. The plain version cannot ensure that, because versions restart when the nodes lose their data.
     func storedVersion(under key: [UInt8]) -> Int64 {
         RecordKey.isOfRun(key) && latest?.outcome == .succeeded ? Self.successRank + version : version
     }
@@ -21,7 +24,7 @@ extension JobRecord {
         return VersionedValue(version: storedVersion(under: key), text: json.ascii)
     }
 
-    /// Nil if the value is no record.
+    /// Decodes a stored value; nil if the value is not a job record.
     package init?(_ value: VersionedValue) {
         guard value.version > 0, let json = try? JSON(parsing: value.text), case .object = json else { return nil }
         self.init()
@@ -35,7 +38,8 @@ extension JobRecord {
 }
 
 extension RunAttempt {
-    /// How much of the reason for a failure is stored, in bytes. Three attempts then fit into ``Limits/valueBytes``, escapes included.
+    /// The maximum stored length of a failure reason, in bytes. With this limit, a record with three attempts fits into
+    /// ``Limits/valueBytes``, JSON escapes included.
     package static let reasonBytes = 200
 
     fileprivate var json: JSON {
@@ -82,7 +86,8 @@ extension RunAttempt.Outcome {
 }
 
 extension JSON {
-    /// Anybody may have written a record. Sums of numbers in this range do not overflow, and its times reach beyond the year 10000.
+    /// The range of numbers accepted in a record, which is untrusted input. The range is small enough that sums cannot
+    /// overflow, and large enough for timestamps up to the year 10000.
     private static let counts: Range<Int64> = 0..<1 << 48
 
     fileprivate func count(_ key: String) -> Int64? {

@@ -1,19 +1,19 @@
-/// What the nodes remember of a job.
+/// The state of a job that is stored on the nodes.
 package struct JobRecord: Hashable, Sendable {
-    /// Rises with each change. Zero for a job without a record.
+    /// The record's version, which increases with each change. Zero for a job without a stored record.
     package var version: Int64 = 0
     package var latest: RunAttempt?
     package var lastSuccess: RunAttempt?
     package var lastFailure: RunAttempt?
-    /// The due time of the first of the runs that were skipped last.
+    /// The due time of the first run in the most recent series of skipped runs.
     package var lastSkipped: Int64?
-    /// The due time of the first scheduled run that has not succeeded, failed or been skipped, in milliseconds since 1970. Nil for a
-    /// job that has had no schedule yet.
+    /// The due time of the first scheduled run that has not succeeded, failed or been skipped, in milliseconds
+    /// since 1970. Nil for a job that has had no schedule yet.
     package var pendingFrom: Int64?
 
     package init() {}
 
-    /// Gives up the pending runs before a due time. Returns their due times; nil if there are none.
+    /// Marks the pending runs before `due` as skipped. Returns their due times; nil if there are none.
     mutating func skipRuns(before due: Int64) -> Range<Int64>? {
         guard let first = pendingFrom, first < due else { return nil }
         lastSkipped = first

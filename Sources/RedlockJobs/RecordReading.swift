@@ -1,19 +1,20 @@
 package import RedlockCore
 
-/// The newest records that the nodes have under some keys.
+/// The result of a quorum read: the newest job record under each of the requested keys.
 ///
-/// Any two quorums share a node, so a reading from a quorum finds every record that a quorum has stored. It may also find a record whose
-/// writer reached only a few nodes. The ``writeBacks`` give that to the others, so that no later reading finds less (Attiya, Bar-Noy and
-/// Dolev, "Sharing memory robustly in message-passing systems", 1995). They also restore it on a node that has lost it.
+/// Any two quorums share a node, so a quorum read finds every record that a quorum has stored. The read may also find a
+/// record whose writer reached only a few nodes. The ``writeBacks`` copy such a record to the other nodes, so that no
+/// later read returns an older one (Attiya, Bar-Noy and Dolev, "Sharing memory robustly in message-passing systems",
+/// 1995). They also restore a record on a node that has lost it.
 package struct RecordReading: Sendable {
-    /// One for each key; an empty record if no node has one.
+    /// The newest record for each key; an empty record if no node has the key.
     package private(set) var records: [JobRecord] = []
-    /// The writes of the records that are not known to be on all nodes.
+    /// The commands that copy the newest records to the nodes that may lack them.
     package private(set) var writeBacks: [Command] = []
-    /// For each node, `granted` or why its answers are of no use.
+    /// The result for each node: `granted` if the node's replies are usable, and otherwise the failure.
     package private(set) var votes: [Vote]
 
-    /// What one node has under one key.
+    /// One node's copy of a record, with the remaining TTL of its key.
     private struct Copy {
         let record: JobRecord
         let remaining: Nanoseconds
@@ -23,7 +24,9 @@ package struct RecordReading: Sendable {
         .send(keys.map { Command(asking: .value, key: $0) })
     }
 
-    /// - Parameter answers: Those to ``request(for:)``.
+    /// Finds the newest record for each key.
+    ///
+    /// - Parameter answers: Each node's replies to ``request(for:)``.
     package init(of keys: [[UInt8]], from answers: [AdminRequest.Answers]) {
         votes = answers.map(\.vote)
         for (index, key) in keys.enumerated() {
@@ -41,7 +44,7 @@ package struct RecordReading: Sendable {
         }
     }
 
-    /// Nil if the key holds something else.
+    /// Decodes one node's reply; nil if the key holds something other than a job record.
     private static func copy(in answer: Answer) -> Copy? {
         guard case .key(let report) = answer else { return nil }
         guard let value = report.value else { return Copy(record: JobRecord(), remaining: .zero) }
@@ -60,14 +63,16 @@ package struct RecordReading: Sendable {
 }
 
 extension Command {
-    /// - Parameter lifetime: In milliseconds; nil for no expiry.
+    /// The command that stores a job record under a key.
+    ///
+    /// - Parameter lifetime: The key's TTL in milliseconds; nil for no expiry.
     static func write(_ record: JobRecord, under key: [UInt8], for lifetime: Int64?) -> Command {
         Command(.write(record.value(under: key), milliseconds: lifetime), key: key, ownerID: .anonymous)
     }
 }
 
 extension AdminRequest.Answers {
-    /// `granted` if the node has carried out all commands, and otherwise why not.
+    /// The node's replies as one vote: `granted` if all commands succeeded, and otherwise the failure or `pending`.
     package var vote: Vote {
         guard !isSuccess else { return .granted }
         return failure.map(Vote.failed) ?? all.first { $0.errorKind != nil }?.vote ?? .pending

@@ -1,10 +1,10 @@
-/// One run of a job. All processes give it the same name.
+/// One run of a job. All processes identify the run by the same name.
 package struct Run: Hashable, Sendable {
-    /// The longest name, in bytes of UTF-8.
+    /// The maximum length of a run's name, in bytes of UTF-8.
     package static let nameBytes = 128
 
     package let name: String
-    /// When it is due, and when the next run supersedes it; nil without a schedule.
+    /// The due times of this run and of the next run, which supersedes it; nil if the job has no schedule.
     package let times: DueTimes?
 
     package init(name: String, times: DueTimes? = nil) {
@@ -13,32 +13,34 @@ package struct Run: Hashable, Sendable {
     }
 }
 
-/// One try of one process at a run. Times are milliseconds since 1970, by the clock of that process.
+/// One attempt by one process to complete a run. Times are milliseconds since 1970, by the clock of that process.
 package struct RunAttempt: Hashable, Sendable {
     package enum Outcome: Hashable, Sendable {
         case succeeded
         case failed(reason: String, exitCode: Int32? = nil)
-        /// It was asked to stop, as in a deploy. It may have stopped half-way, even if it reported success.
+        /// The work was asked to stop, for example during a deploy. It may be incomplete, even if it reported success.
         case interrupted
     }
 
     package let run: Run
-    /// Counted from 1, over all processes. An attempt that is interrupted does not use up its number.
+    /// The attempt's number, counted from 1 across all processes. After an interrupted attempt, the next attempt reuses
+    /// the number.
     package let number: Int
     package let holder: Holder
     package let startedAt: Int64
-    /// Nil while it runs.
+    /// The result of the attempt; nil while the attempt is running.
     package var outcome: Outcome?
-    /// Nil while it runs, and if its process has not recorded its end.
+    /// When the attempt ended; nil while it is running, or if the process never recorded the end.
     package var endedAt: Int64?
-    /// Whether the run has no attempt left if this one fails. It is only for reports: each process decides by its own policy.
+    /// Whether this is the last attempt that the retry policy allows. Used only to display the job's status. To decide
+    /// on a retry, each process applies its own maximum number of attempts.
     package var isLastAllowed = false
 
     /// The holder of a job's lock.
     package struct Holder: Hashable, Sendable {
-        /// How its process names itself.
+        /// The label that identifies the holder's process.
         package let name: String
-        /// The first digits of its owner ID.
+        /// The first digits of the lease's owner ID.
         package let lease: String
 
         package init(name: String, lease: String) {
@@ -49,7 +51,7 @@ package struct RunAttempt: Hashable, Sendable {
 
     package func isSuccess(of run: Run) -> Bool { outcome == .succeeded && self.run.name == run.name }
 
-    /// The attempt as it counts once its lease is over.
+    /// The attempt as seen after its lease has ended: an attempt without a recorded outcome is treated as failed.
     package var afterLease: RunAttempt {
         var attempt = self
         attempt.outcome = outcome ?? .failed(reason: "the process died or lost the lock before recording an outcome")

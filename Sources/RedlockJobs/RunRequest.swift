@@ -1,27 +1,35 @@
-/// A run that a process offers to do, and the rules by which it is due. Times are in milliseconds.
+/// A process's request to perform a run, with the rules that decide whether an attempt is due. Times are in
+/// milliseconds.
 package struct RunRequest: Sendable {
-    /// By how much the wall clocks of two processes may differ, without one repeating a run that the other has done.
+    /// The largest tolerated difference between the wall clocks of two processes. Beyond this limit, one process may
+    /// repeat a run that the other has completed.
     package static let longestClockDifference: Int64 = 3_600_000
-    /// The pause between two attempts stops growing here, as in a Kubernetes Job.
+    /// The cap on the backoff between attempts, as in a Kubernetes Job.
     package static let longestDelay: Int64 = 360_000
-    /// The attempts of a scheduled run by default: the first, and the six retries of a Kubernetes Job.
+    /// The default number of attempts for a scheduled run: the first attempt and six retries, as in a Kubernetes Job.
     package static let scheduledAttempts = 7
 
     package var run: Run
-    /// The most attempts that may fail.
+    /// The number of failed attempts after which the run is given up.
     package let attempts: Int
-    /// The pause after the first failure. It doubles with each further one.
+    /// The backoff after the first failure. The delay doubles with each further failure.
     package let retryDelay: Int64
-    /// For how long the nodes remember the run, at least; nil for as long as anybody may ask for it.
+    /// The minimum time for which the nodes keep the run's record. If nil, the record is kept for as long as any
+    /// process may request this run; see ``lifetime``.
     package let retention: Int64?
-    /// Whether to make one more attempt, whatever the record says. Only its success changes what other processes do.
+    /// Whether to force one more attempt, regardless of the record. A forced attempt affects other processes only if it
+    /// succeeds.
     package var isRerun = false
-    /// How long after the due time the first attempt may begin; nil for no limit.
+    /// The maximum time between the due time and the start of the first attempt; nil for no limit.
     package var startingDeadline: Int64?
-    /// Since when this process follows the schedule; nil if somebody else has started it for this run.
+    /// When this process began to follow the schedule; nil if the process was started for this one run, for example by
+    /// cron.
     package var scheduledSince: Int64?
 
-    /// - Parameter attempts: Nil for the default. A named run then has no limit, because no later run would replace it.
+    /// Creates a request for a run.
+    ///
+    /// - Parameter attempts: The maximum number of attempts; nil for the default. The default is ``scheduledAttempts``
+    ///   for a scheduled run. Any other run has no limit by default, because no later run would replace it.
     package init(_ run: Run, attempts: Int?, retryDelay: Int64, retention: Int64?) {
         self.run = run
         self.attempts = attempts ?? (run.times == nil ? .max : Self.scheduledAttempts)
@@ -34,13 +42,13 @@ package struct RunRequest: Sendable {
         case decline(Reason)
     }
 
-    /// Why no attempt begins.
+    /// The reason why no attempt is started.
     package enum Reason: Hashable, Sendable {
-        /// This attempt has succeeded.
+        /// The run is already complete: the given attempt succeeded.
         case done(RunAttempt)
-        /// The last attempt has failed. Ask again after this time.
+        /// The previous attempt failed. Try again after this many milliseconds.
         case backingOff(Int64)
-        /// The last attempt that is allowed has failed.
+        /// The last allowed attempt has failed.
         case gaveUp(RunAttempt)
         /// A later run is due, or the starting deadline has passed.
         case tooLate
@@ -48,7 +56,8 @@ package struct RunRequest: Sendable {
         case notPending
     }
 
-    /// For how long the nodes keep the key of the run: also until the next run is due on a clock that is behind. Nil is forever.
+    /// The TTL of the run's key; nil for no expiry. For a scheduled run, the TTL is at least the time between this run
+    /// and the next, plus ``longestClockDifference``. That margin keeps the key for processes whose clocks are behind.
     var lifetime: Int64? {
         guard let times = run.times else { return retention }
         return max(retention ?? 0, times.next - times.last + Self.longestClockDifference)
@@ -56,7 +65,7 @@ package struct RunRequest: Sendable {
 
     /// Decides whether an attempt is due.
     ///
-    /// - Parameter previous: The last attempt at this run, which is over.
+    /// - Parameter previous: The previous attempt at this run, which has ended; nil if there was none.
     func decide(after previous: RunAttempt?, in record: JobRecord, at now: Int64) -> Decision {
         guard !isRerun else { return .begin(attempt: (previous?.number ?? 0) + 1) }
         for case let attempt? in [previous, record.lastSuccess] where attempt.isSuccess(of: run) {
@@ -72,7 +81,8 @@ package struct RunRequest: Sendable {
 
     private func decideFirstAttempt(in record: JobRecord, at now: Int64) -> Decision {
         guard let due = run.times?.last else { return .begin(attempt: 1) }
-        // A process catches up on a run from before its start only if the record shows that the run was missed.
+        // If the run was due before this process began to follow the schedule, perform it only if the job's record
+        // shows that it was missed.
         let wasMissed = record.pendingFrom.map { $0 <= due } ?? false
         if let scheduledSince, due < scheduledSince, !wasMissed { return .decline(.notPending) }
         if let startingDeadline, now > due + startingDeadline { return .decline(.tooLate) }
@@ -84,10 +94,12 @@ package struct RunRequest: Sendable {
     }
 
     private func remainingDelay(after failure: RunAttempt, at now: Int64) -> Int64 {
-        // Without a recorded end, the wait for the lock to expire has been the pause.
+        // Skip the backoff if the failed attempt has no recorded end, for example because its process died. Waiting for
+        // that attempt's lock to expire has already delayed the retry.
         guard let end = failure.endedAt else { return 0 }
         let delay = delay(after: failure)
-        // An end that is far in the future comes from a wrong clock.
+        // Skip the backoff if the failed attempt's end time is at least `delay` in the future, which means that a clock
+        // is wrong.
         guard end - now < delay else { return 0 }
         return min(end + delay, run.times?.next ?? .max) - now
     }

@@ -1,14 +1,15 @@
 package import RedlockCore
 
 extension Capabilities {
-    /// The command as a node of the store sees it.
+    /// Returns the command as this kind of store receives it: without the queue entry, if the store has no wait queues.
     package func received(_ command: Command) -> Command {
         var command = command
         if !hasAllModes { command.entry = nil }
         return command
     }
 
-    /// What a node of the store says where ``StoredKeys`` gives this answer.
+    /// Converts an answer of ``StoredKeys`` to the answer that this kind of store gives. Only etcd differs: it reports
+    /// the remaining time in whole seconds.
     package func reported(_ answer: Answer) -> Answer {
         guard self == .etcd, case .refused(let blocker, let remaining?, let owner, _) = answer else { return answer }
         return .refused(blocker, remaining: .seconds(remaining.count / 1_000_000_000 + 1), owner: owner)

@@ -1,11 +1,12 @@
 package import RedlockCore
 
-// Exclusive locks of one name, or of several, all or none. The functions do what the library's scripts do on Redis.
+// Exclusive locks on one resource, or atomically on several. These functions mirror the library's Lua scripts for
+// Redis.
 
 extension StoredKeys {
-    /// Executes a command for an exclusive lock, and returns its answer and its effect.
+    /// Executes a command for an exclusive lock, and returns the node's answer and the effect on the key.
     ///
-    /// - Parameter resources: The indices of the command's names, in their order.
+    /// - Parameter resources: The indices of the command's resources, in the command's order.
     package mutating func execute(
         _ command: Command, on resources: [Int], origin: Origin = Origin(), at reading: Int64
     ) -> (answer: Answer, effect: Effect) {
@@ -77,7 +78,8 @@ extension StoredKeys {
         return (token.map { accept($0, resources: resources) } ?? .granted, .set(over: nil))
     }
 
-    /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue of the name that is in its way.
+    /// Returns the refusal for an acquire, or nil if the lock can be granted. A refused request joins the wait queue of
+    /// the resource that blocks it.
     private mutating func refusal(of command: Command, resources: [Int], at wall: Int64) -> Answer? {
         let taken = resources.firstIndex { held($0) != nil }
         guard
@@ -107,9 +109,10 @@ extension StoredKeys {
         resources.lazy.compactMap { refusal($0, offer: offer) }.first
     }
 
-    /// Accepts a fencing token that is higher than the counter of each name.
+    /// Accepts a fencing token if it is higher than the counter of every resource.
     ///
-    /// - Parameter isFirstWrite: Whether the script has not written yet. Later writes need no free memory.
+    /// - Parameter isFirstWrite: Whether this is the script's first write. Redis checks for free memory only at the
+    ///   first write.
     private mutating func accept(
         _ token: Int64, resources: [Int], isFirstWrite: Bool = false
     ) -> Answer {
@@ -123,7 +126,7 @@ extension StoredKeys {
         return .granted
     }
 
-    /// Raises the expiry of all keys. A repair sets those that are missing.
+    /// Extends the expiry of all keys, and creates the keys that are missing, as a repair requires.
     private mutating func prolong(_ entry: Entry, resources: [Int]) -> (answer: Answer, effect: Effect) {
         var answer = Answer.granted
         var effect = Effect.nothing
@@ -134,7 +137,8 @@ extension StoredKeys {
                 keys[resource]!.expiresAt = entry.expiresAt
                 effect = .raised(current)
             } else {
-                // A script may write without memory after its first write.
+                // Fail for lack of memory only if nothing has been written yet, because Redis checks for free memory
+                // only at a script's first write.
                 if case .nothing = effect, let error = memoryError { return (.error(error), .nothing) }
                 set(entry, resources: [resource])
                 effect = .set(over: nil)

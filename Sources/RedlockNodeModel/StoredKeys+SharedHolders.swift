@@ -1,9 +1,10 @@
 import RedlockCore
 
-// Keys that have an entry for each holder: readers, and permits. The functions do what the library's scripts do on Redis.
+// Read locks and semaphores, whose keys have one entry per holder. These functions mirror the library's Lua scripts for
+// Redis.
 
 extension StoredKeys {
-    /// What the server has in the key.
+    /// Returns the string value that Redis would store in the key.
     func value(of entry: Entry) -> String {
         switch entry.form {
         case .lock: entry.ownerID.description
@@ -12,7 +13,7 @@ extension StoredKeys {
         }
     }
 
-    /// Executes a command of a lock that others can hold too.
+    /// Executes a command for a read lock or a semaphore permit.
     mutating func executeOnSharedHolders(
         _ command: Command, origin: Origin, resource: Int, at wall: Int64
     ) -> (answer: Answer, effect: Effect) {
@@ -21,7 +22,8 @@ extension StoredKeys {
         let isSharedHolders = keys[resource]?.admits(want) == true
         let isOther = !isSharedHolders && held(resource) != nil
         var others = isSharedHolders ? sharedHolders[resource].filter { $0.expiresAt >= wall } : []
-        // A holder's command must match its permit too. An operator who breaks the lock knows only the owner ID.
+        // Find the holder by owner ID and permit. If an operator is breaking the lock (`isForeign`), the permit is
+        // unknown, so compare only the owner ID.
         let own = others.firstIndex { $0.ownerID == command.ownerID && ($0.permit == permit || command.isForeign) }
         let needsMemory = command.isAcquire || (command.setsKey && own == nil)
         if needsMemory, let error = memoryError {
@@ -66,7 +68,8 @@ extension StoredKeys {
         return (.granted, .nothing)
     }
 
-    /// How many more such requests can be granted. Permits beyond the number that a client names take none of its room.
+    /// Returns the number of additional holders that the lock can admit. A semaphore of size n counts only the permits
+    /// 0 to n - 1. Clients that are configured with a larger size may hold other permits, which are ignored.
     private func room(for want: Want, beside holders: [SharedHolder]) -> Int {
         want.permits.map { count in count - holders.count { $0.permit ?? 0 < count } } ?? .max
     }
@@ -75,7 +78,7 @@ extension StoredKeys {
         want.permits != nil && others.contains { $0.permit == permit }
     }
 
-    /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue.
+    /// Returns the refusal for an acquire, or nil if the lock can be granted. A refused request joins the wait queue.
     private mutating func refusal(
         of command: Command, resource: Int, holders: [SharedHolder], permit: UInt16?, isOther: Bool, at wall: Int64
     ) -> Answer? {
@@ -108,14 +111,15 @@ extension StoredKeys {
             ahead: countAhead(of: command, resource: resource, at: wall))
     }
 
-    /// The waiter that keeps this request out; nil if it may pass all that are ahead.
+    /// Returns the first waiter that blocks this request, or nil if the request may overtake all waiters ahead.
     private mutating func firstNotPassed(by command: Command, resource: Int, holders: [SharedHolder], at wall: Int64)
         -> QueueEntry?
     {
         var left = room(for: Want(command.mode), beside: holders)
         for index in 0...Limits.passedWaiters {
             guard let other = entry(at: index, of: resource, before: command.order, wall: wall) else { return nil }
-            // A waiter that names fewer permits may have no use for the free ones.
+            // Leave a free permit for this waiter only if the waiter can use one. A waiter that is configured with a
+            // smaller semaphore cannot use the permits with higher numbers.
             if room(for: other.waiter.want, beside: holders) > 0 { left -= 1 }
             if !other.waiter.want.canShare(with: Want(command.mode)) || left == 0
                 || index == Limits.passedWaiters

@@ -1,6 +1,7 @@
 package import RedlockCore
 
-// The wait queue of a resource. The functions do what those of the same names in the library's scripts do on Redis.
+// The wait queue of a resource. These functions mirror the functions of the same names in the library's Lua scripts for
+// Redis.
 
 extension StoredKeys {
     /// An entry of a wait queue. Times are milliseconds of the node's wall clock.
@@ -9,20 +10,22 @@ extension StoredKeys {
         package var expiresAt: Int64
         package var lifetime: Int64
 
-        /// Whether the entry is still valid. It also becomes invalid if the clock is set back to before its creation.
+        /// Whether the entry is still valid: it has not expired, and the clock has not been set back to before its
+        /// creation.
         package func counts(at wall: Int64) -> Bool { (0...lifetime).contains(expiresAt - wall) }
     }
 
-    /// The entries in their order, with some that do not count any more, and the expiry of them all.
+    /// A wait queue: the entries in order, possibly including expired entries, and the expiry of the whole queue.
     package struct Queue: Sendable {
         package var entries: [QueueEntry] = []
         package var expiresAt: Int64 = 0
     }
 
-    /// The key of a resource, unless it is only reserved.
+    /// Returns the key of a resource, or nil if the key is missing or only reserved for a waiter.
     func held(_ resource: Int) -> Entry? { keys[resource].flatMap { $0.isReserved ? nil : $0 } }
 
-    /// The entry at this index, if its order is below the bound. Drops expired entries on the way.
+    /// Returns the wait queue entry at `index`, after removing expired entries at that position. Returns nil at the end
+    /// of the queue. If `bound` is given, the queue is treated as ending just before `bound`.
     mutating func entry(at index: Int, of resource: Int, before bound: WaitQueue.Order? = nil, wall: Int64)
         -> QueueEntry?
     {
@@ -64,9 +67,10 @@ extension StoredKeys {
         queues[resource].expiresAt = max(queues[resource].expiresAt, entry.expiresAt)
     }
 
-    /// Notifies the head if it can have the resource now, and reserves a free key for it.
+    /// Notifies the first waiter if it can acquire the resource now. If the key is free, also reserves the key for that
+    /// waiter.
     ///
-    /// - Parameter mayShare: Whether the holders may have capacity for one more of their kind.
+    /// - Parameter mayShare: Whether the current holders may have room for one more reader or permit holder.
     mutating func serveHead(after command: Command, resource: Int, mayShare: Bool, at wall: Int64) {
         guard let head = entry(at: 0, of: resource, wall: wall) else {
             if keys[resource]?.isReserved == true { forget(resource) }
@@ -101,7 +105,7 @@ extension StoredKeys {
 extension Command {
     var order: WaitQueue.Order { entry?.order ?? .last }
 
-    /// How long the request stays in the wait queue, in milliseconds; zero if it does not wait.
+    /// The lifetime of the request's wait queue entry, in milliseconds; zero if the request does not wait.
     fileprivate var queueLifetime: Int64 { Int64(entry?.milliseconds ?? 0) }
 }
 
@@ -110,6 +114,6 @@ extension StoredKeys.Entry {
         if case .sharedHolders(let kind) = form { kind.canShare(with: want) } else { false }
     }
 
-    /// The owner that a refusal names.
+    /// The owner ID to report in a refusal. Shared and reserved keys are anonymous.
     var owner: OwnerID { form == .lock ? ownerID : .anonymous }
 }

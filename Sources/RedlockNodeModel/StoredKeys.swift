@@ -1,9 +1,10 @@
 package import RedlockCore
 
-/// The memory of one Redis server as far as locks are concerned, and what the library's commands do to it.
+/// A model of one Redis server: the data that locks use, and the effect of the library's commands on that data.
 ///
-/// The simulator's nodes and the nodes in memory of `RedlockTesting` share it. Tests/Stores/Contract compares it with real servers,
-/// answer by answer. It has no clock and no network: every call gets the reading of the node's wall clock, in nanoseconds.
+/// The simulator and the in-memory nodes of `RedlockTesting` both use this model. Tests/Stores/Contract compares it
+/// with real servers, answer by answer. The model has no clock and no network: every call receives the reading of the
+/// node's wall clock, in nanoseconds.
 ///
 /// Resources are numbered from zero. A resource has a key, a fencing counter, or both.
 package struct StoredKeys: Sendable {
@@ -11,7 +12,7 @@ package struct StoredKeys: Sendable {
     package struct Entry: Sendable {
         package var ownerID: OwnerID
         package var form = Form.lock
-        /// In milliseconds of the node's wall clock. The key is gone when the clock reads more.
+        /// The expiry, in milliseconds of the node's wall clock. The key expires once the clock is past this value.
         package var expiresAt: Int64
         package var origin: Origin
 
@@ -24,34 +25,35 @@ package struct StoredKeys: Sendable {
         package var isReserved: Bool { if case .reserved = form { true } else { false } }
     }
 
-    /// What the value is.
+    /// The kind of value that a key stores.
     package enum Form: Hashable, Sendable {
-        /// An owner ID.
+        /// An exclusive lock. The value is the holder's owner ID.
         case lock
-        /// Readers, or holders of permits. The owner ID is nobody's.
+        /// The key belongs to readers or permit holders. The entry's owner ID is a placeholder.
         case sharedHolders(Want)
-        /// The key is kept for the head of the wait queue. The owner ID is nobody's.
+        /// The key is reserved for the first waiter in the wait queue. The entry's owner ID is a placeholder.
         case reserved(WaitQueue.Order)
     }
 
-    /// A holder of a resource that others can hold too.
+    /// One reader, or one holder of a semaphore permit.
     package struct SharedHolder: Hashable, Sendable {
         package var ownerID: OwnerID
-        /// In milliseconds of the node's wall clock. The entry counts until the clock reads more.
+        /// The expiry, in milliseconds of the node's wall clock. The entry is valid until the clock is past this value.
         package var expiresAt: Int64
-        /// Nil for a reader.
+        /// The number of the semaphore permit; nil for a reader.
         package var permit: UInt16?
     }
 
-    /// Where a key came from. Redis does not store it; the simulator's history needs it.
+    /// Metadata about the command that set a key. Redis stores nothing like it, but the simulator's history needs it.
     package struct Origin: Sendable {
-        /// The attempt that set the key, numbered over a whole run.
+        /// The number of the attempt that set the key. Attempts are numbered across the whole simulation.
         package var attempt: Int32
-        /// The connection over which the key was set, and the true time.
+        /// The connection over which the key was set. `setAt` is the time of that write in the simulation, not on the
+        /// node's clock.
         package var connection: UInt32
         package var setAt: Int64
 
-        /// Later than any time, but safe to add to.
+        /// A time later than any real time, but small enough that additions do not overflow.
         package static let never = Int64.max / 4
 
         package init(attempt: Int32 = 0, connection: UInt32 = 0, setAt: Int64 = 0) {
@@ -61,7 +63,7 @@ package struct StoredKeys: Sendable {
         }
     }
 
-    /// What a command did to the key.
+    /// The effect of a command on the key.
     package enum Effect: Sendable {
         case nothing
         case set(over: Entry?)
@@ -69,18 +71,18 @@ package struct StoredKeys: Sendable {
         case deleted(Entry)
         /// A release deleted the entry of a holder.
         case freed
-        /// A release left the lock in the key.
+        /// A release kept the key, because the lock's minimum hold time is not over yet.
         case left
-        /// A fencing counter was raised while this key existed.
+        /// A fencing counter was raised. `owner` is the entry of the lock key at that time, if the key existed.
         case counterRaised(owner: Entry?)
     }
 
-    /// The scripts of the library. Those that always come with their text are left out.
+    /// The library's Lua scripts that a server caches. Scripts that are always sent as source are not listed.
     enum Script: Sendable {
         case acquire, extend, raise, release, acquireShared, extendShared, releaseShared
     }
 
-    /// The values of a resource, and the low-water mark, before a change.
+    /// An undo record: the state of one resource, and the fencing low-water mark, before a change.
     package struct Change: Sendable {
         package let resource: Int
         package let before: Entry?
@@ -90,30 +92,33 @@ package struct StoredKeys: Sendable {
     }
 
     package internal(set) var keys: [Entry?]
-    /// The shared holders of each key that has them, in the order of the value.
+    /// The readers or permit holders of each resource, in the order in which the server stores them.
     package internal(set) var sharedHolders: [[SharedHolder]]
-    /// The wait queue of each resource. Its changes are not recorded: a node that loses any write loses its queues.
+    /// The wait queue of each resource. Changes to a queue are not recorded, so ``undo(_:)`` empties the resource's
+    /// queue instead of restoring it.
     package internal(set) var queues: [Queue]
     /// The fencing token that was accepted last for each resource; zero for none.
     package internal(set) var counters: [Int64]
-    /// The lower bound for a resource without a fencing counter: at or above every deleted counter.
+    /// The lower bound on fencing tokens for a resource without a counter. The mark is at least as high as every
+    /// deleted counter.
     package internal(set) var lowWaterMark: Int64 = 0
     /// The text of the ``DataLossMarker``.
     package var marker: String?
     package var values = StoredValues()
     var scripts: Set<Script> = []
-    /// Scripts that the server has lost, while the links of its clients take them for loaded.
+    /// The scripts that the server has lost, although the clients' transports assume that they are still loaded.
     private var flushedScripts: Set<Script> = []
-    /// Whether commands are scripts that the server must be sent once. Only Redis has them.
+    /// Whether the server runs commands as scripts that must be loaded first. Only Redis does.
     package var hasScripts = true
-    /// Whether a release serves a wait queue. Otherwise it publishes that the key is free.
+    /// Whether the node has wait queues. With queues, a release notifies the first waiter. Without them, a release
+    /// publishes that the key is free.
     package var hasQueues = true
 
     /// Whether the server is a replica, which refuses writes.
     package var isReplica = false
-    /// Errors that the server returns instead of executing a command. The last one applies.
+    /// Injected errors. If there are any, the server returns the last one instead of executing a command.
     package var errors: [String] = []
-    /// Whether the server finds too little memory for the current command.
+    /// Whether the server is out of memory for the current command.
     package var isOutOfMemory = false
 
     /// Changes since ``forgetChanges()``, oldest first.
@@ -134,7 +139,8 @@ package struct StoredKeys: Sendable {
     @inline(__always)
     package static func wall(_ reading: Int64) -> Int64 { reading / nanosecondsPerMillisecond }
 
-    /// Redis deletes an expired key when a command touches it. If the clock is set back later, the key stays deleted.
+    /// Deletes a resource's key and wait queue if they have expired, as Redis does when a command touches them. Setting
+    /// the clock back later does not restore them.
     @inline(__always)
     mutating func dropExpired(_ resource: Int, at reading: Int64) {
         let wall = Self.wall(reading)
@@ -142,7 +148,8 @@ package struct StoredKeys: Sendable {
         if queues[resource].expiresAt < wall, !queues[resource].entries.isEmpty { queues[resource] = Queue() }
     }
 
-    /// The key of a resource, unless it has expired or is only reserved. Like Redis' `keyIsExpired`, a key expires after its expiry, not at it.
+    /// Returns the key of a resource, unless the key has expired or is only reserved. As in Redis' `keyIsExpired`, a
+    /// key is still live at the exact time of its expiry.
     @inline(__always)
     package func live(_ resource: Int, at reading: Int64) -> Entry? {
         guard let entry = keys[resource], Self.wall(reading) <= entry.expiresAt, !entry.isReserved else { return nil }
@@ -166,7 +173,7 @@ extension StoredKeys {
 
     package mutating func forgetMessages() { published.removeAll(keepingCapacity: true) }
 
-    /// Records the values before a change. Called before every change of a key, a fencing counter or the low-water mark.
+    /// Appends an undo record. Called before every change of a key, a fencing counter or the low-water mark.
     mutating func recordChange(_ resource: Int) {
         changes.append(
             Change(
@@ -175,8 +182,8 @@ extension StoredKeys {
                 lowWaterMark: lowWaterMark))
     }
 
-    /// Puts back the values before a change. No release of a connection can follow such a key: it came back with a restart or a
-    /// replica.
+    /// Restores the state before a change, to model a write that is lost in a restart or a failover. The connection
+    /// that set the restored key does not survive that event, so it is cleared from the key's ``Origin``.
     package mutating func undo(_ change: Change) {
         keys[change.resource] = change.before
         sharedHolders[change.resource] = change.sharedHolders
@@ -220,7 +227,7 @@ extension StoredKeys {
         lowWaterMark = 0
     }
 
-    /// A server with the same settings and faults that stores nothing.
+    /// Returns a copy of this server with the same settings and injected faults, but no data.
     package func emptied() -> StoredKeys {
         var server = StoredKeys()
         server.scripts = scripts
@@ -230,17 +237,17 @@ extension StoredKeys {
         return server
     }
 
-    /// Loses the scripts together with the connections, as at a restart.
+    /// Clears the script cache as a restart does. The clients notice, because their connections close too.
     package mutating func forgetScripts() {
         scripts = []
         flushedScripts = []
     }
 
-    /// Loses the scripts unnoticed, as at SCRIPT FLUSH.
+    /// Clears the script cache without the clients noticing, as `SCRIPT FLUSH` does.
     package mutating func flushScripts() { flushedScripts.formUnion(exchange(&scripts, with: [])) }
 
-    /// Deletes expired keys. Redis looks for them ten times a second, so a key that expired before the last sweep is gone for
-    /// good.
+    /// Deletes the keys that expired more than 100 ms ago. This models the sweep for expired keys that Redis runs ten
+    /// times a second.
     package mutating func sweepExpired(at reading: Int64) {
         for resource in keys.indices {
             guard let entry = keys[resource], Self.wall(reading) > entry.expiresAt + Self.sweepMilliseconds else {
@@ -252,7 +259,7 @@ extension StoredKeys {
 
     private static let sweepMilliseconds: Int64 = 100
 
-    /// Lets every key last this long from now, in nanoseconds, unless it lasts longer.
+    /// Extends every live key to expire `time` nanoseconds from now, unless the key already expires later.
     package mutating func renew(for time: Int64, at reading: Int64) {
         let expiresAt = Self.wall(reading + time)
         for resource in keys.indices {
@@ -266,10 +273,10 @@ extension StoredKeys {
 // MARK: - Commands
 
 extension StoredKeys {
-    /// Executes a command of the library, and returns its answer and its effect.
+    /// Executes one of the library's commands, and returns the node's answer and the effect on the key.
     ///
     /// - Parameters:
-    ///   - resource: The index of the command's key; ignored for a command without one.
+    ///   - resource: The index of the command's key; ignored for a command without a key.
     ///   - reading: The node's wall clock, in nanoseconds since 1970.
     package mutating func execute(
         _ command: Command, on resource: Int, origin: Origin = Origin(), at reading: Int64
@@ -304,7 +311,7 @@ extension StoredKeys {
         }
     }
 
-    /// Caches the command's script if its text is sent. Returns whether the server can run the command.
+    /// Caches the command's script if the command includes the source. Returns whether the server can run the command.
     mutating func loadScript(of command: Command) -> Bool {
         let isShared = command.mode.hasSharedHolders
         let script: Script
@@ -321,7 +328,7 @@ extension StoredKeys {
         return !hasScripts || scripts.contains(script)
     }
 
-    /// The value is without labels, because this model stores none.
+    /// Reports the state of a key. The report has no holder labels, because this model does not store them.
     private func report(_ resource: Int, at wall: Int64) -> KeyReport {
         var report = KeyReport()
         if let entry = keys[resource] {
@@ -345,17 +352,18 @@ extension StoredKeys {
     func refusal(of command: Command) -> String? {
         if isReplica, command.verb != nil { return Self.readOnly }
         if let error = errors.last, !Self.isOutOfMemory(error) { return error }
-        // Without memory, a script starts, and fails at the step that needs more memory.
+        // When Redis is out of memory, only a plain SET is rejected up front. A script starts, and fails at the step
+        // that needs more memory.
         guard case .acquire(_, .plain) = command.verb else { return nil }
         return memoryError
     }
 
     private static func isOutOfMemory(_ error: String) -> Bool { error.utf8.starts(with: "OOM".utf8) }
 
-    /// The error for a write that needs memory; nil if the server accepts it.
+    /// The error that the server returns for a write if it is a replica or out of memory; otherwise nil.
     private var writeError: String? { isReplica ? Self.readOnly : memoryError }
 
-    /// The error for a command that needs memory; nil if there is memory.
+    /// The out-of-memory error for a command that needs memory; nil if the server has enough.
     var memoryError: String? {
         if let error = errors.last, Self.isOutOfMemory(error) { return error }
         return isOutOfMemory ? Self.outOfMemory : nil
@@ -364,15 +372,17 @@ extension StoredKeys {
 
 // MARK: - Fencing tokens
 
-// The functions do what the library's scripts do on Redis. Fencing counters have no expiry, as on a real server, so a clock of the node
-// cannot change them. Only the maintenance command deletes old ones, and it raises the low-water mark first.
+// These functions mirror the library's Lua scripts for Redis. As on a real server, fencing counters never expire, so
+// the node's clock cannot affect them. Only the maintenance command deletes old counters, after raising the low-water
+// mark.
 
 extension StoredKeys {
-    /// The lower bound for a proposal, which must be higher: the fencing counter, or the low-water mark if there is none.
+    /// Returns the value that a proposed token must exceed: the fencing counter, or the low-water mark if the resource
+    /// has no counter.
     package func highest(_ resource: Int) -> Int64 { counters[resource] > 0 ? counters[resource] : lowWaterMark }
 
-    /// Does the same as `redlock admin forget-counters --older-than`: raises the low-water mark to the node's clock minus the age (nanoseconds),
-    /// and deletes the counters at or below it.
+    /// Models `redlock admin forget-counters --older-than`: raises the low-water mark to the node's clock minus `age`
+    /// (in nanoseconds), and deletes the counters at or below the mark.
     package mutating func forgetCounters(olderThan age: Int64, at reading: Int64) {
         let horizon = (reading - age) / 1_000
         lowWaterMark = max(lowWaterMark, horizon)
@@ -382,7 +392,8 @@ extension StoredKeys {
         }
     }
 
-    /// Raises every lower fencing counter to this value. Lowering a counter would be the same as losing it.
+    /// Raises all fencing counters to at least `value`. No counter is lowered, because that would be equivalent to
+    /// losing the counter.
     package mutating func raiseCounters(to value: Int64) {
         for resource in counters.indices where highest(resource) < value { setCounter(resource, to: value) }
     }
@@ -392,8 +403,8 @@ extension StoredKeys {
         counters[resource] = value
     }
 
-    /// The scripts' error for a counter or a proposed token that cannot be right; nil if there is none. The scripts check this before they change
-    /// anything.
+    /// Returns the scripts' error if the fencing counter or the proposed token is out of range; otherwise nil. The
+    /// scripts check the range before they change anything.
     func refusal(_ resource: Int, offer: Int64) -> Answer? {
         guard highest(resource) < Limits.highestFencingToken else {
             return .error("FENCING the key of the counter holds no whole number below \(Limits.highestFencingToken)")
@@ -404,7 +415,7 @@ extension StoredKeys {
 }
 
 extension Answer {
-    /// The failure that a Redis server means by this error reply.
+    /// Converts the text of a Redis error reply to a failed answer.
     package static func error(_ text: String) -> Answer {
         let kinds: [Substring: NodeError.Kind] = ["NOPERM": .denied, "READONLY": .replica, "NOSCRIPT": .unknownScript]
         return .failed(kinds[text.prefix { $0 != " " }] ?? .other, text)

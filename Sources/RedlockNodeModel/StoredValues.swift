@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// The versioned values of one server. Times are milliseconds of its wall clock.
+/// The ``VersionedValue`` entries that one server stores. Times are in milliseconds of the server's wall clock.
 package struct StoredValues: Equatable, Sendable {
     private struct Entry: Equatable {
         let value: VersionedValue

@@ -1,40 +1,44 @@
-// How a client gets the lock.
+// Acquiring a lock.
 //
-// The rule: *ask all nodes at once, and hold the lock if a quorum has set the key while validity is left. Otherwise release the key
-// everywhere.* A node that fails counts against the attempt, like one that refuses. LateReplies.swift has the rule for slow nodes.
+// The rule: *ask all nodes at once, and hold the lock if a quorum has set the key while validity is left. Otherwise
+// release the key everywhere.* A node that fails counts against the attempt, like a node that refuses.
+// LateReplies.swift has the rule for slow nodes.
 
 /// One try to set the key on all nodes.
 struct Attempt: Sendable {
-    /// Counted from 1; zero before the first attempt.
+    /// The attempt number, starting at 1; zero before the first attempt.
     var number: UInt32 = 0
-    /// New for each attempt. Otherwise a delayed release of one attempt could delete the key of the next.
+    /// Each attempt has a new owner ID. Otherwise a delayed release of one attempt could delete the key of the next.
     var ownerID = OwnerID.anonymous
-    /// The instant from which the validity counts. It is ``askedAt``, less any ``ClockGain`` since.
+    /// The instant from which the validity is measured. It starts as ``askedAt``, and is moved earlier if our clock may
+    /// have missed time (a ``ClockGain``).
     var start = Instant.distantPast
     var askedAt = Instant.distantPast
     /// The nodes that may have the key, because they were sent a command that sets it.
     var asked = NodeSet()
     var tally = Tally(nodes: 0)
-    /// Nil for a lock without a fencing token.
+    /// The state of the fencing token; nil for a lock without fencing.
     var fencing: Fencing?
-    /// Whether it has come to depend on late nodes.
+    /// Whether the attempt can now succeed only with the votes of nodes that have exceeded the node timeout.
     var isOverdue = false
 
-    /// The nodes that are known to have our key, including those that have not answered a raise yet.
+    /// The nodes that are known to have our key, including nodes that have not yet answered a ``TokenRaise``.
     var nodesWithKey: NodeSet { fencing?.nodesWithKey ?? tally.granted }
 
     /// Whether a quorum has set the key and, with fencing, accepted the token.
     func isWon(_ quorum: GrantQuorum) -> Bool { quorum.isMet(by: tally.granted, failed: tally.failed) }
 
-    /// Whether the missing votes cannot make a quorum any more.
+    /// Whether a quorum is impossible, even if all pending votes are grants.
     func isLost(_ quorum: GrantQuorum) -> Bool {
         let isTokenFinal = fencing?.mayRaise == false
         return quorum.isOutOfReach(
             refused: isTokenFinal ? tally.refused.union(tally.tooLow) : tally.refused, failed: tally.failed)
     }
 
-    /// Whether late nodes can still make a quorum, and are worth waiting for. They are not once a majority has answered and shows
-    /// contention: contenders that waited for a slow minority would block each other with the keys that they have.
+    /// Whether to keep waiting for late (timed-out) nodes, because their votes can still complete a quorum.
+    ///
+    /// The attempt does not wait if the lock is contended: a majority has answered, and at least one node has refused.
+    /// Otherwise competing clients would block each other, because each client keeps its keys while it waits.
     func awaitsLateNodes(_ quorum: GrantQuorum) -> Bool {
         let isContended = !tally.refused.isEmpty && quorum.majority.isMet(by: nodesWithKey.union(tally.refused))
         return !tally.late.isEmpty && !isContended && !quorum.isOutOfReach(failed: tally.failed.subtracting(tally.late))

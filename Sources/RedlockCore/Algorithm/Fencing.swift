@@ -1,26 +1,29 @@
 // Fencing tokens: each lease gets a number that is higher than those of all earlier leases.
 //
-// No node sees every grant, so no node can count them. Each keeps a *counter*: the highest token that it has accepted. The rule: *the
-// client proposes a token, a node accepts only a token above its counter, and the attempt is won only if a quorum accepts one and the
-// same token.* Any two quorums share a node, so the tokens rise.
+// No node sees every grant, so no node can count the grants. Each node keeps a *counter*: the highest token that it has
+// accepted. The rule: *the client proposes a token, a node accepts only a token above its counter, and the attempt is
+// won only if a quorum accepts the same token.* Any two quorums share a node, so the tokens rise.
 //
-// The proposal travels with the acquire, and comes from the wall clock, so it is usually accepted. A node with a higher counter sets
-// the key and reports that counter. The attempt then offers a token above it to the nodes that have its key: a *raise*.
+// The proposal is sent with the acquire, and comes from the wall clock, so it is usually accepted. A node with a higher
+// counter sets the key and reports that counter. The attempt then offers a token above that counter to the nodes that
+// have our key: a *raise*.
 
-/// A higher token to offer to nodes that have our key.
+/// A higher fencing token, offered to the nodes that have our key after the previous token was rejected as too low.
 struct TokenRaise: Hashable, Sendable {
     var token: Int64
-    /// Counted from 1 in each attempt.
+    /// The number of this raise within its attempt, starting at 1.
     var round: UInt32
     var nodes: NodeSet
 }
 
 /// The token that an attempt proposes, and the counters that nodes have reported.
 struct Fencing: Sendable {
-    /// Acceptances of earlier proposals do not count.
+    /// The token that is currently proposed. A node that accepted only an earlier proposal does not count toward the
+    /// quorum.
     private(set) var token: Int64
     private(set) var highestCounter: Int64 = 0
-    /// Counters that no clock can have proposed, and lower ones that are near enough to confirm them.
+    /// The reported fencing counters that are near or above the largest timestamp. They are stored for comparison: such
+    /// a counter is plausible if enough nodes report a similar value.
     private var hugeCounters: [(node: Int, counter: Int64)] = []
     private(set) var raises: UInt32 = 0
     private(set) var nodesWithKey = NodeSet()
@@ -41,15 +44,16 @@ struct Fencing: Sendable {
             highestCounter = max(highestCounter, counter)
             if Limits.isNearClocksEnd(counter) { countConfirmedCounters(in: &tally, policy: policy) }
         case .heldByAnother, .missing, .failed(.quarantined), .failed(.implausibleCounter):
-            // The last two may have our key, but what they say does not count.
+            // Treat the node as lacking our key. A quarantined node, or a node with an implausible counter, may in fact
+            // have the key, but its vote must be ignored.
             nodesWithKey.remove(node)
         case .pending, .notAsked, .failed:
             break
         }
     }
 
-    /// Raises the token once a quorum has our key, and too few nodes have accepted the token. It does not wait for the other
-    /// nodes, so a silent minority costs nothing here either.
+    /// Proposes a higher token if a quorum has our key, but too few nodes have accepted the current token. This method
+    /// does not wait for the remaining nodes, so an unresponsive minority causes no delay.
     mutating func raise(in tally: inout Tally, quorum: Quorum) -> TokenRaise? {
         guard mayRaise, !tally.tooLow.isEmpty, quorum.isMet(by: tally.locked) else { return nil }
         raises += 1
@@ -57,7 +61,7 @@ struct Fencing: Sendable {
         return offer(to: nodesWithKey.subtracting(tally.failed), in: &tally)
     }
 
-    /// Offers the raised token to a node whose answer to the first proposal comes after the raise.
+    /// Offers the current token to a slow node, whose first answer arrived after the token had already been raised.
     func offerLate(to node: Int, in tally: inout Tally) -> TokenRaise? {
         guard raises > 0, tally[node].isOurs else { return nil }
         if case .fencingTokenTooLow(let counter) = tally[node], counter >= token { return nil }
@@ -72,10 +76,12 @@ struct Fencing: Sendable {
 
 // MARK: - Implausible counters
 
-// One corrupt node could report the highest possible counter. A raise would copy it to all nodes, and no token would be left.
+// Reported counters are checked for plausibility, because one corrupt node could report the highest possible counter. A
+// raise would copy that counter to all nodes, and no higher token would be left.
 
 extension Fencing {
-    /// Returns whether the counter is plausible. If not, other nodes can still confirm it.
+    /// Records a node's fencing counter, and returns whether the counter is plausible. An implausible counter can still
+    /// be confirmed later by other nodes.
     mutating func recordCounter(_ counter: Int64, from node: Int, policy: Policy) -> Bool {
         guard Limits.isNearClocksEnd(counter) else { return true }
         hugeCounters.append((node, counter))
@@ -91,7 +97,8 @@ extension Fencing {
             number: counter, proposed: token, isConfirmed: policy.quorum.isOutOfReach(without: witnesses))
     }
 
-    /// Counts the votes whose counters were reported before other nodes confirmed them.
+    /// Checks again the counters that were rejected as implausible. If enough other nodes have since reported a similar
+    /// counter, the rejected vote is restored.
     private mutating func countConfirmedCounters(in tally: inout Tally, policy: Policy) {
         for (node, counter) in hugeCounters {
             guard tally[node] == .failed(.implausibleCounter(counter)), isPlausible(counter, policy: policy) else {
@@ -105,22 +112,29 @@ extension Fencing {
 }
 
 extension Rules {
-    /// Whether clocks and raises can have led to a number that a node reported. If not, the vote of the node fails.
+    /// Whether a node's fencing counter is plausible, rather than corrupt. An implausible counter makes the node's vote
+    /// fail.
     ///
-    /// The rule does not use this client's clock, because a client whose clock is wrong must be able to lock. A number
-    /// that some clock may propose is plausible. Above that, numbers go up by one with each grant. So the number must
-    /// be near the one that this client proposes, or more nodes than may fail must know it. An upper bound alone is not
-    /// enough: one node that reports the highest number below it would use up all numbers.
+    /// Tokens start as timestamps. Above the largest timestamp, a counter grows by only one with each grant. So a
+    /// counter is plausible in three cases:
+    ///
+    /// - The counter is in the range of timestamps. The current time is not checked, because a client with a wrong
+    ///   clock must be able to lock.
+    /// - The counter is at most slightly above this client's proposal.
+    /// - Enough other nodes confirm the counter.
+    ///
+    /// A fixed upper bound would not be enough. One corrupt node could report a counter just below the bound. A raise
+    /// would copy that counter to the other nodes, and the tokens would soon run out.
     ///
     /// - Parameters:
-    ///   - proposed: What this client proposes now.
-    ///   - isConfirmed: Whether more nodes than may fail reported this number, a number not far below it, or a higher
-    ///     one in this attempt.
+    ///   - proposed: The token that this client currently proposes.
+    ///   - isConfirmed: Whether every possible quorum includes a node that confirms `number`. A node confirms `number`
+    ///     if its own counter is higher, equal, or only slightly lower.
     package static func isPlausible(number: Int64, proposed: Int64, isConfirmed: Bool) -> Bool {
         number <= Limits.fencingProposal || number - Limits.fencingCountersMissed <= proposed || isConfirmed
     }
 
-    /// The highest plausible number, given one number of each node. A number above it is bad.
+    /// Returns the highest plausible fencing counter, given one counter from each node. Any higher counter is invalid.
     package static func highestPlausible(among numbers: [Int64], spare: Int) -> Int64 {
         numbers.filter { number in
             let witnesses = numbers.count { $0 >= number - Limits.fencingCountersMissed }

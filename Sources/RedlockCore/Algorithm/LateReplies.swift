@@ -1,12 +1,16 @@
-// How long a client waits for a slow node.
+// Waiting for slow nodes.
 //
-// Servers are slow more often than they are dead, and an answer after a second is as true as a prompt one. The rule: *after the node
-// timeout, a node is late. Nothing that the other nodes can decide waits for a late node, but its answer still counts. A caller who
-// depends on that answer waits for it, until the patience ends.* Validity counts from before the first command, so waiting never
-// makes a lease end later.
+// A server that misses a timeout is more often slow than dead, and its answer is still correct. The rule: *after the
+// node timeout, a node is late, but its answer still counts. If the other nodes are enough to decide, the client does
+// not wait. Otherwise it waits for the late node until the late-reply timeout expires.*
+//
+// Waiting is safe: validity is measured from before the first command, so a late answer never makes a lease end later.
 
 extension Rules {
-    /// Six node timeouts, but no longer than the default quarantine, which no attempt may outlast. A longer node timeout is its own patience.
+    /// Returns the late-reply timeout: how long a caller waits for nodes that have timed out.
+    ///
+    /// The result is six times the node timeout, capped at the default quarantine (3 s), because an attempt must not
+    /// last longer than a quarantine. A node timeout above 3 s is returned unchanged.
     static func lateReplyTimeout(nodeTimeout: Nanoseconds) -> Nanoseconds {
         max(nodeTimeout, min(nodeTimeout * 6, QuarantineTimes.standard.shortest))
     }

@@ -2,16 +2,16 @@
 ///
 ///     idle ⇄ acquiring → held → (lost) → releasing → ended
 ///
-/// Each mutating method is an event, and returns the action that the caller must carry out. The machine sends nothing and reads no
-/// clock. Only this file changes its state, and only ``decideAttempt(by:at:)`` and ``decideRenewal(at:)`` give validity. Every other
-/// event can at most take validity away.
+/// Each mutating method is an event, and returns the action that the caller must carry out. The machine sends nothing
+/// and reads no clock. Only this file changes the machine's state, and only ``decideAttempt(by:at:)`` and
+/// ``decideRenewal(at:)`` grant or extend validity. Every other event can at most shorten the validity.
 struct LockMachine: Sendable {
     enum State: Hashable, Sendable {
-        /// Before the first attempt, and between two.
+        /// The state before the first attempt, and between two attempts.
         case idle
         case acquiring
         case held
-        /// The holder has been told to stop. Its keys stay until it releases them.
+        /// The holder has been told to stop. The keys stay on the nodes until the holder releases them.
         case lost(Loss.Reason)
         case releasing
         case ended
@@ -28,9 +28,9 @@ struct LockMachine: Sendable {
 
     let terms: LockTerms
     private(set) var state = State.idle
-    /// The last attempt. It stays after its decision, because late votes still show which nodes have the key.
+    /// The latest attempt. It is kept after the decision, because late votes still show which nodes have the key.
     private(set) var attempt = Attempt()
-    /// The lease. It has a meaning only if ``hasLease``.
+    /// The lease; meaningful only if ``hasLease`` is true.
     private(set) var lease = HeldLease()
     private(set) var release = Release()
 
@@ -38,12 +38,13 @@ struct LockMachine: Sendable {
 
     var isAcquiring: Bool { state == .acquiring }
     var isHeld: Bool { state == .held }
-    /// Whether the caller has neither a lease nor a refusal yet.
+    /// Whether the caller is still waiting: the lock has been neither granted nor refused.
     var isUndecided: Bool { state == .idle || isAcquiring }
     var hasLease: Bool { !isUndecided && state != .ended }
     var canRelease: Bool { state.leads(to: .releasing) }
 
-    /// Whether the lease is held, and has not expired by this client's clock. After a ``ClockGain``, a renewal must confirm that.
+    /// Whether the lease is held, and has not expired by this client's clock. The result can be wrong between a
+    /// ``ClockGain`` (time that the clock may have missed) and the next successful renewal.
     func isValid(at now: Instant) -> Bool { isHeld && Rules.isValid(until: lease.validUntil, at: now) }
 
     private mutating func become(_ next: State) {
@@ -61,13 +62,14 @@ extension LockMachine {
         case raise(TokenRaise)
         /// The lock is held. Give the caller its lease.
         case grant
-        /// No quorum can grant any more. Call ``abortAttempt()``, now or when more votes have shown the reason.
+        /// A quorum is no longer possible. Call ``abortAttempt()``. The caller may first wait for more votes, to learn
+        /// why the attempt failed.
         case noQuorum
-        /// A quorum has granted too late. Call ``abortAttempt()``.
+        /// A quorum has granted the lock, but too late. Call ``abortAttempt()``.
         case expired
     }
 
-    /// Starts the time of an attempt. Afterwards, send `SET key ownerID NX PX ttl` to all nodes.
+    /// Starts timing a new attempt. The caller must then send `SET key ownerID NX PX ttl` to all nodes.
     mutating func beginAttempt(as ownerID: OwnerID, proposedToken: Int64? = nil, at context: borrowing Context) {
         become(.acquiring)
         attempt = Attempt(
@@ -75,18 +77,18 @@ extension LockMachine {
             tally: Tally(nodes: context.policy.nodeCount), fencing: proposedToken.map { Fencing(proposing: $0) })
     }
 
-    /// When the attempt has expired unless it is won.
+    /// The instant at which the attempt expires if it has not succeeded.
     func attemptDeadline(_ policy: Policy) -> Instant { terms.attemptEnd(start: attempt.start, policy: policy) }
 
-    /// When the attempt stops waiting for late nodes.
+    /// The instant at which the attempt stops waiting for late (timed-out) nodes.
     func lateReplyDeadline(_ policy: Policy) -> Instant {
         attempt.isOverdue ? attempt.askedAt + policy.lateReplyTimeout : .distantFuture
     }
 
-    /// Notes the nodes that were sent a command which sets the key. They all get the release.
+    /// Records the nodes that were sent a command that sets the key, so that the release is sent to all of them.
     mutating func recordSent(to nodes: NodeSet) { attempt.asked = attempt.asked.union(nodes) }
 
-    /// Counts a node's vote on the attempt.
+    /// Records a node's vote on the acquire command.
     mutating func recordVote(_ vote: Vote, from node: Int, quorum: GrantQuorum, at context: borrowing Context)
         -> AttemptAction
     {
@@ -96,7 +98,7 @@ extension LockMachine {
         return decideAttempt(by: quorum, at: context)
     }
 
-    /// Counts a node's vote on the last raise.
+    /// Records a node's vote on the latest ``TokenRaise``.
     mutating func recordRaiseVote(_ vote: Vote, from node: Int, quorum: GrantQuorum, at context: borrowing Context)
         -> AttemptAction
     {
@@ -104,7 +106,8 @@ extension LockMachine {
         return isAcquiring ? decideAttempt(by: quorum, at: context) : .wait
     }
 
-    /// Counts nodes that could not be asked, or whose grants are taken back. They come together, so that a refusal names them all.
+    /// Records failed votes for nodes that could not be asked, or whose grants no longer count. The attempt is decided
+    /// only after the last failure is recorded, so that the caller's error lists every failed node.
     mutating func recordFailures(_ failures: [NodeFailure], quorum: GrantQuorum, at context: borrowing Context)
         -> AttemptAction
     {
@@ -112,12 +115,13 @@ extension LockMachine {
         return decideAttempt(by: quorum, at: context)
     }
 
-    /// Notes the fencing counter that a node has reported. Returns whether it is plausible; if not, the node's vote has failed.
+    /// Records the fencing counter that a node has reported. Returns false if the counter is implausible, which fails
+    /// the node's vote.
     mutating func recordCounter(_ counter: Int64, from node: Int, policy: Policy) -> Bool {
         attempt.fencing?.recordCounter(counter, from: node, policy: policy) ?? true
     }
 
-    /// Decides as soon as the missing votes cannot change the outcome.
+    /// Decides the attempt as soon as the pending votes cannot change the outcome.
     private mutating func decideAttempt(by quorum: GrantQuorum, at context: borrowing Context) -> AttemptAction {
         guard attempt.isWon(quorum) else {
             if attempt.isLost(quorum) {
@@ -133,7 +137,7 @@ extension LockMachine {
         return .grant
     }
 
-    /// Gives up the last attempt. Returns the nodes on which to release its key.
+    /// Aborts the latest attempt. Returns the nodes on which the attempt's key must be released.
     mutating func abortAttempt() -> NodeSet {
         become(.idle)
         return attempt.asked
@@ -143,12 +147,12 @@ extension LockMachine {
 // MARK: - Renew
 
 extension LockMachine {
-    /// After `renewed` and `failed`, call ``beginPendingRenewal(at:)``.
+    /// The result of a vote on a renewal. After `renewed` or `failed`, call ``beginPendingRenewal(at:)``.
     enum RenewalAction: Sendable {
         case wait
         /// The lease is valid for longer.
         case renewed(Renewal)
-        /// The lease keeps its validity. While that lasts, an automatic renewal is retried.
+        /// The renewal failed, and the validity is unchanged. An automatic renewal is retried while the lease is valid.
         case failed(Renewal, ExtensionRefusal.Reason)
         /// Tell the holder to stop.
         case lost(Renewal, Loss.Reason)
@@ -160,12 +164,12 @@ extension LockMachine {
         case lost(Loss.Reason)
     }
 
-    /// When a held lock needs ``handleLeaseTimer(at:)``.
+    /// The instant at which ``handleLeaseTimer(at:)`` must next be called while the lock is held.
     func leaseDeadline(_ policy: Policy) -> Instant {
         min(min(lease.lossInstant(policy), lease.renewalDeadline), lease.callersDeadline)
     }
 
-    /// Ends a lease whose time is up, or begins the renewal that is due.
+    /// Marks the lease as lost if it has expired or is about to. Otherwise begins a renewal if one is due.
     mutating func handleLeaseTimer(at context: borrowing Context) -> TimerAction {
         if let reason = lease.dueLoss(at: context) {
             lose(reason)
@@ -175,7 +179,8 @@ extension LockMachine {
         return .stillHeld
     }
 
-    /// Asks for a renewal beside the regular ones. Returns why it is refused; nil if it has begun, or follows the one under way.
+    /// Requests a renewal outside the regular schedule. Returns the reason if the request is refused; nil if the
+    /// renewal has begun or is queued.
     @discardableResult
     mutating func renew(ttl: Nanoseconds, for callers: [ExtensionID], at context: borrowing Context) -> ExtensionRefusal
         .Reason?
@@ -191,10 +196,11 @@ extension LockMachine {
         }
     }
 
-    /// Whether a renewal has begun, and waits for ``takeRenewalToSend(at:)``.
+    /// Whether a renewal has commands that are not sent yet. ``takeRenewalToSend(at:)`` returns them.
     var hasUnsentRenewal: Bool { lease.renewal?.unsent.isEmpty == false }
 
-    /// Returns the renewal to send now, and to which nodes; nil if the lease has lapsed meanwhile, which its timer reports.
+    /// Returns the renewal to send now, and its target nodes. Returns nil if the lease has expired meanwhile; the lease
+    /// timer reports that loss.
     mutating func takeRenewalToSend(at now: Instant) -> (renewal: Renewal, nodes: NodeSet)? {
         let nodes = lease.markRenewalSent(at: now)
         return isValid(at: now) ? lease.renewal.map { ($0, nodes) } : nil
@@ -208,7 +214,7 @@ extension LockMachine {
         return decideRenewal(at: &context)
     }
 
-    /// Counts the nodes that could not be asked.
+    /// Records failed votes on the renewal for the nodes that could not be asked.
     mutating func recordRenewalFailures(_ failures: [NodeFailure], at context: inout Context) -> RenewalAction {
         for (node, failure) in failures { lease.renewal?.tally.record(.failed(failure), of: node) }
         return decideRenewal(at: &context)
@@ -216,7 +222,8 @@ extension LockMachine {
 
     private mutating func decideRenewal(at context: inout Context) -> RenewalAction {
         guard let renewal = lease.renewal else { return .wait }
-        // After a gain of the clock, the holder must learn soon whether its lease is still valid.
+        // If our clock may have missed time (a ``ClockGain``), do not wait for nodes that have timed out. The holder
+        // must learn quickly whether the lease is still valid.
         guard let outcome = renewal.outcome(context.policy.quorum, waitsForLateNodes: lease.clockGain == nil) else {
             lease.planRetryOfFailedNodes(at: context.now)
             return .wait
@@ -227,7 +234,7 @@ extension LockMachine {
             lease.recordSuccess(of: renewal, policy: context.policy)
             return .renewed(renewal)
         case .won:
-            // The timer reports the loss.
+            // The quorum was reached after the lease had expired. The lease timer reports the loss.
             return .failed(renewal, .expired)
         case .keyGone:
             lose(.taken)
@@ -236,42 +243,47 @@ extension LockMachine {
             lose(.clockGained)
             return .lost(renewal, .clockGained)
         case .noQuorum:
-            // A gain of the clock has been subtracted from the validity, so the rest is certain.
+            // If our clock may have missed time (a ``ClockGain``), the validity has already been shortened to allow for
+            // it. So the gain can be cleared, although the renewal failed.
             lease.clockGain = nil
             lease.planRetry(at: &context)
             return .failed(renewal, .notExtended)
         }
     }
 
-    /// Begins the renewal that was asked for while the last one was under way.
+    /// Begins the renewal that was requested while the previous renewal was in progress.
     mutating func beginPendingRenewal(at context: borrowing Context) { lease.beginPendingRenewal(at: context) }
 
-    /// Discards a node's vote on the renewal under way, and asks that node again.
+    /// Discards a node's vote on the current renewal, and asks that node again.
     mutating func repeatRenewal(on node: Int) { lease.renewal?.askAgain(NodeSet(node)) }
 
-    /// Returns the callers of `extend` whose patience has ended. The renewal goes on without them.
+    /// Removes and returns the callers of `extend` that have waited too long for slow nodes (the late-reply timeout).
+    /// The renewal continues without these callers.
     mutating func takeOverdueCallers(at now: Instant) -> [ExtensionID] {
         lease.callersDeadline <= now ? lease.takeCallers() : []
     }
 
-    /// Makes the next regular renewal earlier.
+    /// Moves the next regular renewal to `instant`, unless it is already scheduled earlier.
     mutating func advanceRenewal(to instant: Instant) { lease.nextRenewal = min(instant, lease.nextRenewal) }
 
-    /// Plans one more renewal, even for a lease that is not renewed regularly.
+    /// Schedules one extra renewal, even for a lease without automatic renewal.
     mutating func planExtraRenewal(at instant: Instant) { lease.extraRenewal = instant }
 
-    /// Drops the renewals, and returns the callers that wait for them. Call it whenever the lease is lost, released or detached.
+    /// Cancels the current and the pending renewal, and returns the callers that wait for them. Call this method
+    /// whenever the lease is lost, released or detached.
     mutating func cancelRenewals() -> [ExtensionID] { lease.cancelRenewals() }
 
-    /// Counts time that this machine's clock may have missed; see ``ClockGain``.
+    /// Shortens the validity of the attempt or the lease by `gain`, the time that our clock may have missed (see
+    /// ``ClockGain``).
     ///
-    /// - Returns: Until when the holder may rely on the lease meanwhile; nil if there is no valid lease.
+    /// - Returns: The instant until which the holder may still rely on the lease; nil if there is no valid lease.
     mutating func recordClockGain(_ gain: Nanoseconds, at context: borrowing Context) -> Instant? {
         if isAcquiring { attempt.start = attempt.start - gain }
         return isValid(at: context.now) ? lease.subtract(gain, at: context) : nil
     }
 
-    /// Ends the lease. The keys stay until the release, because the holder's work may go on until the end of validity.
+    /// Marks the lease as lost. The keys stay until the release, because the holder's work may continue until the
+    /// validity ends.
     mutating func lose(_ reason: Loss.Reason) { become(.lost(reason)) }
 }
 
@@ -280,7 +292,7 @@ extension LockMachine {
 extension LockMachine {
     enum ReleaseAction: Sendable {
         case wait
-        /// More votes can change nothing that the holder has to know. Call ``end()``.
+        /// The release is decided: further votes cannot change the result for the holder. Call ``end()``.
         case finish
     }
 
@@ -291,6 +303,8 @@ extension LockMachine {
         return attempt.asked
     }
 
+    /// Records a node's vote on the release.
+    ///
     /// - Parameter wasUnprotected: Whether the node lacked our key, and could have granted the lock to another client.
     @discardableResult
     mutating func recordReleaseVote(_ vote: Vote, from node: Int, wasUnprotected: Bool, policy: Policy) -> ReleaseAction
@@ -299,6 +313,6 @@ extension LockMachine {
         return release.isDecided(policy) ? .finish : .wait
     }
 
-    /// Forgets the lock. Keys that were not released expire.
+    /// Stops tracking the lock. Keys that were not released expire with their TTL.
     mutating func end() { become(.ended) }
 }

@@ -1,32 +1,38 @@
 /// Redlock: a lock over N independent nodes. The source is "Distributed locks with Redis" in the Redis documentation.
 ///
-/// One server that grants a lock can fail, and take the lock with it. So a client asks all nodes, and holds the lock if more than half
-/// of them granted it. Any two such majorities share a node, and a node has one owner for a key. That is mutual exclusion.
+/// One server that grants a lock can fail, and take the lock with it. So a client asks all nodes, and holds the lock if
+/// more than half of them granted it. Any two such majorities share a node, and a node has one owner for a key. That is
+/// mutual exclusion.
 ///
-/// 1. **Acquire** (Acquire.swift). Note the time, and send `SET name ownerID NX PX ttl` to all nodes at once. The owner ID is random,
-///    and new for each attempt.
-/// 2. **Quorum** (Quorum.swift). Decide as soon as more than half have granted, or no longer can. A slow minority costs no time.
-/// 3. **Validity** (Validity.swift). The lease ends one TTL after the time of step 1, less an allowance for clock drift. If that is
-///    over already, the attempt has failed.
-/// 4. **Release** (Release.swift). After a failed attempt, and at the end of a lease, delete the key on every node that was asked,
-///    if it still has our owner ID.
-/// 5. **Renew** (Renew.swift). While the lease is valid, raise the expiry on a quorum. Steps 2 and 3 apply again. If that fails, the
-///    holder is told before the validity ends.
+/// 1. **Acquire** (Acquire.swift). Note the time, and send `SET key ownerID NX PX ttl` to all nodes at once. The owner
+///    ID is random, and new for each attempt.
+/// 2. **Quorum** (Quorum.swift). Decide as soon as more than half have granted, or no longer can. A slow minority costs
+///    no time.
+/// 3. **Validity** (Validity.swift). The lease ends one TTL after the time of step 1, less an allowance for clock
+///    drift. If that is over already, the attempt has failed.
+/// 4. **Release** (Release.swift). After a failed attempt, and at the end of a lease, delete the key on every node that
+///    was asked, if it still has our owner ID.
+/// 5. **Renew** (Renew.swift). While the lease is valid, raise the expiry on a quorum. Steps 2 and 3 apply again. If
+///    that fails, the holder is told before the validity ends.
 ///
-/// A holder that is paused can outlive any lease. **Fencing** (Fencing.swift) gives each lease a rising number, by which the protected
-/// resource refuses a late write.
+/// A holder that is paused can outlive any lease. **Fencing** (Fencing.swift) gives each lease a rising number, by
+/// which the protected resource refuses a late write.
 ///
-/// ``LockMachine`` takes one lock through these steps: events go in, and actions come out. A ``Context`` brings the time, random numbers
-/// and the settings (``Policy``). A ``Tally`` has the votes of one round, as sets of nodes.
-/// The other folders add to this, and none of them grants a lock:
+/// ``LockMachine`` takes one lock through these steps: events go in, and actions come out. A ``Context`` supplies the
+/// time, random numbers and the settings (``Policy``). A ``Tally`` has the votes of one round, as sets of nodes.
 ///
-/// - Requests: ``LockSession`` feeds the machine, and carries out its actions. Votes on an earlier attempt do not reach it.
-/// - Nodes: connections, and in Trust, which votes count. A node that may have lost locks is first in *quarantine*: it grants nothing,
-///   and holders *reclaim* their keys by setting them again. Then it is *recovering*: its grant counts only if all nodes that
-///   answer grant, and for a job only if all nodes do.
+/// The other folders add to this algorithm, and none of them grants a lock:
+///
+/// - Sessions: ``LockSession`` feeds the machine, and carries out its actions. Votes on an earlier attempt do not reach
+///   the machine. Semaphores and the minimum hold time are here too.
+/// - Nodes: connections, and in Trust, which votes count. A node that may have lost locks is first in *quarantine*: it
+///   grants nothing, and holders *reclaim* their keys by setting them again. Then it is *recovering*: its grant counts
+///   only if all nodes that answer grant, and for a job (see ``Workload``) only if all nodes do.
 /// - Lease: how a holder keeps its keys, and learns early that it is losing them.
-/// - Waiting and Load: when the next attempt begins.
-/// - Kinds: what semaphores, several names and a minimum hold add to the plain lock.
+/// - Queueing: when the next attempt begins.
+/// - Contract: the commands and answers that every transport implements.
+/// - Engine: the entry point, which routes calls, answers and timers to the sessions and the nodes.
+/// - Configuration and Support: settings and limits; time types and containers.
 ///
 /// This type holds the formulas. Each is in the file of the step that uses it.
 package enum Rules {}

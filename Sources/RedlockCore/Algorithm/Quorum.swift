@@ -1,12 +1,12 @@
 extension Rules {
-    /// How many nodes must grant: more than half, also for even numbers, so that any two quorums share a node.
+    /// The number of nodes that must grant a lock: strictly more than half, so that any two quorums share a node.
     package static func quorum(of nodes: Int) -> Int { nodes / 2 + 1 }
 }
 
-/// Which nodes make a quorum.
+/// Decides whether a set of nodes is a quorum.
 ///
-/// A quorum is enough nodes of a list. While the list of nodes changes, it is enough of the old list and enough of the
-/// new one, so that any two quorums share a node whichever list each client knows.
+/// A quorum is a majority of the node list. While the node list is being changed, a quorum needs a majority of the old
+/// list and a majority of the new list. So any two quorums share a node, whichever list each client uses.
 package struct Quorum: Hashable, Sendable {
     private struct Share: Hashable, Sendable {
         var needed: Int
@@ -16,11 +16,12 @@ package struct Quorum: Hashable, Sendable {
     }
 
     private var share: Share
-    /// The share of the second list. Without a second list, no node is needed, and every check of it is true.
+    /// The second node list and the size of its majority. There is a second list only while the node list is being
+    /// changed; otherwise this value is empty.
     private var other = Share(needed: 0, nodes: NodeSet())
 
-    /// - Parameter lists: While the list of nodes changes: the nodes of the old list, and those of the new one. Empty for one list,
-    ///   which has all nodes.
+    /// - Parameter lists: The old and the new node list, while the node list is being changed. Empty in the normal case
+    ///   of a single list with all nodes.
     package init(nodes: Int, lists: [NodeSet] = []) {
         precondition(lists.count <= 2, "expected at most two node lists, got \(lists.count)")
         let shares = (lists.isEmpty ? [NodeSet(first: nodes)] : lists).map {
@@ -30,7 +31,8 @@ package struct Quorum: Hashable, Sendable {
         if shares.count == 2 { other = shares[1] }
     }
 
-    /// The least number of nodes that make a quorum. A node that is in both lists counts for both.
+    /// The minimum number of nodes in a quorum. While the node list is being changed, a node that is in both lists
+    /// counts for both.
     package var least: Int {
         let shared = min(share.nodes.intersection(other.nodes).count, share.needed, other.needed)
         return share.needed + other.needed - shared
@@ -41,17 +43,18 @@ package struct Quorum: Hashable, Sendable {
         share.count(nodes) >= share.needed && other.count(nodes) >= other.needed
     }
 
-    /// Whether these nodes make a quorum for a client that knows only one of the lists.
+    /// Whether these nodes are a majority of at least one node list, the old or the new. Such a majority is a quorum
+    /// for a client that uses only that list.
     package func isMetInOneList(by nodes: NodeSet) -> Bool {
         share.count(nodes) >= share.needed || other.needed > 0 && other.count(nodes) >= other.needed
     }
 
-    /// Whether all nodes but these cannot make a quorum.
+    /// Whether a quorum is impossible without these nodes.
     package func isOutOfReach(without nodes: NodeSet) -> Bool {
         !isMet(by: share.nodes.union(other.nodes).subtracting(nodes))
     }
 
-    /// How many of these nodes may fail, whichever they are, and the others still make a quorum.
+    /// The number of these nodes that can fail, in the worst case, while the rest still make a quorum.
     package func spare(among nodes: NodeSet) -> Int {
         let spare = share.count(nodes) - share.needed
         return max(other.needed > 0 ? min(spare, other.count(nodes) - other.needed) : spare, 0)
@@ -59,41 +62,51 @@ package struct Quorum: Hashable, Sendable {
 
 }
 
-/// Whose grants win an attempt.
+/// Decides whether a set of grants wins an attempt. While a node is recovering from data loss, a majority may not be
+/// enough.
 ///
-/// A node that is recovering from a loss of data may have forgotten a holder that could not reclaim its key, and any other node may have
-/// that holder's last key. The rule: *if a majority depends on a recovering node, every node that answers must grant. A job needs the
-/// grants of all nodes.* A node that is unreachable, failing or quarantined has no veto over a request, because a rolling restart with
-/// one node down would otherwise stop the service.
+/// A recovering node may have forgotten a client that still holds the lock, but could not reclaim its key. That
+/// holder's key may survive on only one other node, so a single refusal must be able to block (*veto*) the attempt. The
+/// rule: *if a majority depends on a recovering node, every node that answers must grant. A job needs the grants of all
+/// nodes.*
 ///
-/// For example, node 1 of 3 is down, and node 2 restarts at 0 s. Nodes 2 and 3 grant requests from 3 s on, and jobs from 36 s on.
+/// An ordinary request ignores nodes that are unreachable, failing or quarantined. Otherwise a rolling restart with one
+/// node down would stop the service.
+///
+/// For example, node 1 of 3 is down, and node 2 restarts at 0 s. Nodes 2 and 3 can grant an ordinary request at 3 s,
+/// when node 2's quarantine ends. A job must wait until 36 s, when node 2's recovery ends.
 struct GrantQuorum: Sendable {
     let majority: Quorum
     /// The nodes that have a vote.
     let voters: NodeSet
     var recovering = NodeSet()
-    /// The nodes that keep their veto even if they fail: all for a job, and for a request those that ``VetoTimeout`` names.
+    /// The nodes that must also grant before the grant of a recovering node counts, even if their votes have failed.
+    /// For a job, the set has all nodes. For an ordinary request, it has only nodes that have just timed out; see
+    /// ``VetoTimeout``.
     var required = NodeSet()
-    /// The nodes whose last ``PrimaryCheck`` is so old that a successor may be granting already.
+    /// The nodes that have not been confirmed as the primary recently (``PrimaryCheck``). A failover may have replaced
+    /// them with a new primary that already grants locks.
     var unconfirmed = NodeSet()
 
-    /// - Parameter failed: The nodes that have given no vote that counts, and are not waited for.
+    /// Whether the grants of the nodes in `granted` win the attempt.
+    ///
+    /// - Parameter failed: The nodes whose votes have failed. The attempt does not wait for these nodes.
     func isMet(by granted: NodeSet, failed: NodeSet) -> Bool {
         let mustGrant = voters.subtracting(failed).union(required)
         let isUnanimous = mustGrant.subtracting(granted).isEmpty
         return majority.isMet(by: isUnanimous ? granted : granted.subtracting(recovering))
     }
 
-    /// Whether the grants of confirmed servers are enough.
+    /// Whether the attempt still wins without the ``unconfirmed`` nodes, which may no longer be primaries.
     func isConfirmed(_ tally: Tally) -> Bool {
         let doubtful = tally.granted.intersection(unconfirmed)
         return doubtful.isEmpty || isMet(by: tally.granted.subtracting(doubtful), failed: tally.failed.union(doubtful))
     }
 
-    /// Whether these nodes can win an attempt while all others are away.
+    /// Whether these nodes can win an attempt while all other nodes are unavailable.
     func isMet(byOnly nodes: NodeSet) -> Bool { isMet(by: nodes, failed: voters.subtracting(nodes)) }
 
-    /// Whether the attempt fails even if all other nodes grant.
+    /// Whether the attempt must fail, even if every node that has not yet refused or failed grants the lock.
     func isOutOfReach(refused: NodeSet = NodeSet(), failed: NodeSet) -> Bool {
         !isMet(by: voters.subtracting(refused).subtracting(failed), failed: failed)
     }

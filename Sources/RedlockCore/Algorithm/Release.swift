@@ -1,21 +1,22 @@
-// How keys are deleted, after a failed attempt and at the end of a lease.
+// Deleting the keys, after a failed attempt and at the end of a lease.
 //
-// The rule: *release on every node that was asked, and only where the key has our owner ID.* That includes nodes that refused or never
-// answered, because a reply may be lost although the key was set. A release follows its SET on the same connection, so it cannot
-// overtake it. A key that no release reaches expires with its TTL.
+// The rule: *release on every node that was asked, and only where the key has our owner ID.* That includes nodes that
+// refused or never answered, because a reply may be lost although the key was set. A release follows its SET on the
+// same connection, so it cannot overtake the SET. A key that no release reaches expires with its TTL.
 
-/// The votes on the release of a lease. They also tell the holder whether it had the lock until the end.
+/// The votes on the release of a lease. The votes also show whether the holder still had the lock at the time of the
+/// release.
 struct Release: Sendable {
-    /// Whether the holder was told of a loss before.
+    /// Whether the lease had already been reported as lost when the release began.
     let followsLoss: Bool
-    /// Nodes that do not have our key any more.
+    /// The nodes that have confirmed that they no longer have our key.
     private(set) var confirmed = NodeSet()
-    /// Of those, the nodes that had it until this release.
+    /// The ``confirmed`` nodes that still had our key when the release arrived.
     private(set) var hadKey = NodeSet()
     /// Nodes that lacked our key, and could have granted the lock to another client.
     private(set) var unprotected = NodeSet()
     private(set) var failed = NodeSet()
-    /// Of those, the nodes whose answer may still come.
+    /// The ``failed`` nodes that have only timed out, and may still answer.
     private var late = NodeSet()
     private let lateReplyDeadline: Instant
 
@@ -24,10 +25,10 @@ struct Release: Sendable {
         self.lateReplyDeadline = lateReplyDeadline
     }
 
-    /// When the holder stops waiting for late nodes.
+    /// The instant at which the holder stops waiting for late (timed-out) nodes.
     var deadline: Instant { late.isEmpty ? .distantFuture : lateReplyDeadline }
 
-    /// A later vote of a node replaces an earlier one.
+    /// Records a node's vote, replacing any earlier vote of that node.
     mutating func record(_ vote: Vote, from node: Int, wasUnprotected: Bool) {
         unprotected[node] = wasUnprotected
         confirmed[node] = vote == .granted || vote.lacksKey
@@ -38,11 +39,17 @@ struct Release: Sendable {
 
     func hasAllVotes(_ policy: Policy) -> Bool { confirmed.count + failed.count == policy.nodeCount }
 
-    /// Whether another client can have had the lock. One list is enough, because that client may know only one.
+    /// Whether the votes show that the lock was lost before this release: a majority of the nodes could have granted it
+    /// to another client.
+    ///
+    /// While the node list is being changed, a majority of either list is enough, because the other client may use only
+    /// that list.
     func showsLoss(_ quorum: Quorum) -> Bool { quorum.isMetInOneList(by: unprotected) }
 
     func isDecided(_ policy: Policy) -> Bool {
-        // The holder must learn whether it had the lock until now, unless it knows of a loss already.
+        // The release also checks that the holder never lost the lock. An unprotected node could have granted the lock
+        // to another client, so it does not count toward the quorum. Skip this check if the lease was already reported
+        // as lost.
         let conclusive = followsLoss ? confirmed : confirmed.subtracting(unprotected)
         if policy.quorum.isMet(by: conclusive) || showsLoss(policy.quorum) { return true }
         let dependsOnLateNodes = !policy.quorum.isMet(by: confirmed) && policy.quorum.isMet(by: confirmed.union(late))

@@ -1,13 +1,14 @@
-// How a lease outlives its first TTL.
+// Renewing a lease, so that it outlives its first TTL.
 //
-// A long TTL would block everybody after a crash, so a holder renews a short one. The rule: *a renewal raises the
-// expiry where the key has our owner ID, and counts only if a quorum did so while the lease was valid.* Its validity is computed like
-// that of an attempt. Only one renewal is under way at a time. If none succeeds, the lease is lost ahead of the end of its validity.
+// A long TTL would block everybody after a crash, so a holder uses a short TTL and renews it. The rule: *a renewal
+// raises the expiry where the key has our owner ID, and counts only if a quorum did so while the lease was valid.* The
+// new validity is computed as for an attempt. Only one renewal is in progress at a time. If no renewal succeeds, the
+// lease is reported as lost before its validity ends.
 //
-// A renewal stays open for as long as late nodes can complete its quorum. Meanwhile it asks the nodes that have failed again. So a slow node
-// gets each renewal once, and does not delay the retries on the others.
+// A renewal stays open for as long as late nodes can complete its quorum. The renewal is not sent again to a late
+// node. Nodes that have failed for another reason are retried, without waiting for the late nodes.
 
-/// One round that asks all nodes to raise the expiry.
+/// One round of commands that asks all nodes to extend the key's expiry.
 struct Renewal: Sendable {
     enum Outcome {
         case won
@@ -16,20 +17,20 @@ struct Renewal: Sendable {
         case noQuorum
     }
 
-    /// Counted from 1. Round 0 is the attempt.
+    /// The number of this renewal, starting at 1. Round 0 is the attempt that acquired the lease.
     let round: UInt32
-    /// The nodes that are to be asked, for the first time or again.
+    /// The nodes to which the renewal must still be sent, for the first time or as a retry.
     fileprivate(set) var unsent: NodeSet
     fileprivate var wasSent = false
-    /// When to ask the nodes again that have failed.
+    /// The instant at which to retry the nodes that have failed.
     fileprivate var retryAt = Instant.distantFuture
     fileprivate(set) var start: Instant
     let ttl: Nanoseconds
-    /// The calls of `extend` that wait for it.
+    /// The calls of `extend` that wait for this renewal.
     fileprivate(set) var callers: [ExtensionID]
     var tally: Tally
 
-    /// Leaves out the nodes whose answer is still to come.
+    /// Marks these nodes for a retry, except for nodes whose previous command is still in flight.
     mutating func askAgain(_ nodes: NodeSet) {
         for node in nodes.subtracting(tally.pending).subtracting(tally.late) {
             tally.record(.pending, of: node)
@@ -37,7 +38,7 @@ struct Renewal: Sendable {
         }
     }
 
-    /// Nil while the missing votes can change it.
+    /// The outcome of the renewal; nil while the pending votes can still change it.
     func outcome(_ quorum: Quorum, waitsForLateNodes: Bool) -> Outcome? {
         if quorum.isMet(by: tally.granted) { return .won }
         if quorum.isMetInOneList(by: tally.refused) { return .keyGone }
@@ -51,27 +52,29 @@ extension Rules {
     /// The time between two regular renewals: a third of the TTL, and 5 s at most.
     package static func renewalInterval(ttl: Nanoseconds) -> Nanoseconds { min(ttl / 3, Limits.renewalInterval) }
 
-    /// The TTL, but 15 s at most. The pauses before retries are fractions of it, so that they stay short for a long TTL.
+    /// The TTL, capped at 15 s. Retry delays are fractions of this time, so the cap keeps retries frequent for a long
+    /// TTL.
     static func retryScale(ttl: Nanoseconds) -> Nanoseconds { min(ttl, Limits.renewalInterval * 3) }
 }
 
-/// A lease: until when it is valid, and when it is renewed.
+/// The validity and the renewal schedule of a held lease.
 struct HeldLease: Sendable {
     private(set) var ttl = Nanoseconds.zero
-    /// When the winning attempt began, and when it was won.
+    /// The instants at which the winning attempt began (`start`) and reached its quorum (`wonAt`).
     private(set) var start = Instant.distantPast
     private(set) var wonAt = Instant.distantPast
     private(set) var validUntil = Instant.distantPast
-    /// The validity never goes beyond this.
+    /// The end of the maximum hold time. No renewal extends the validity beyond this instant.
     private(set) var maximumHoldEnd = Instant.distantPast
-    /// When the keys of a quorum expire, if all clocks run at the same rate.
+    /// The instant at which the keys on a quorum of nodes expire, assuming no clock drift.
     private var keysExpireAt = Instant.distantPast
 
-    /// The renewal that is under way.
+    /// The renewal that is in progress, if any.
     var renewal: Renewal?
-    /// What was asked for meanwhile. These callers share the next renewal.
+    /// The next renewal, if one was requested while another was in progress. Several requests are merged into one
+    /// renewal, which uses the longest requested TTL.
     private var pending: (ttl: Nanoseconds, callers: [ExtensionID])?
-    /// Until when the callers of `extend` wait for late nodes.
+    /// The instant at which the callers of `extend` stop waiting for late (timed-out) nodes.
     private var lateReplyDeadline = Instant.distantFuture
     var nextRenewal = Instant.distantFuture
     var extraRenewal = Instant.distantFuture
@@ -81,7 +84,7 @@ struct HeldLease: Sendable {
     private(set) var isFailing = false
     private(set) var rounds: UInt32 = 0
 
-    /// No lease.
+    /// Creates a placeholder for a lock that has no lease yet.
     init() {}
 
     init(_ terms: LockTerms, start: Instant, wonAt: Instant, validUntil: Instant) {
@@ -95,22 +98,23 @@ struct HeldLease: Sendable {
         nextRenewal = regularRenewal(after: start)
     }
 
-    /// When the next renewal begins, or the one under way asks its failed nodes again.
+    /// The instant at which the next renewal begins, or at which the current renewal retries its failed nodes.
     var renewalDeadline: Instant { min(renewal?.retryAt ?? nextRenewal, extraRenewal) }
 
     var callersDeadline: Instant { renewal?.tally.late.isEmpty == false ? lateReplyDeadline : .distantFuture }
 
-    /// Short, so that many tries fit before the end of validity.
+    /// The delay before a renewal is retried. The delay is short, so that many retries fit in before the validity ends.
     private var retryDelay: Nanoseconds { Rules.retryScale(ttl: ttl) / 20 }
 
-    /// Whether it is renewed regularly, and has not reached the maximum hold.
+    /// Whether the lease has automatic renewal, and its validity has not yet reached the maximum hold time.
     var wantsRenewal: Bool { autoRenew && validUntil < maximumHoldEnd }
 
     private func regularRenewal(after start: Instant) -> Instant {
         wantsRenewal ? start + Rules.renewalInterval(ttl: ttl) : .distantFuture
     }
 
-    /// The TTL of a renewal that only checks the keys. It does not prolong a lease that its holder wants to expire.
+    /// The TTL for an extra renewal, which only checks or restores the keys. If automatic renewal is off, the result is
+    /// the keys' remaining TTL, so that the lease is not prolonged.
     func extraRenewalTTL(at now: Instant) -> Nanoseconds { max(keysExpireAt - now, autoRenew ? ttl : .zero) }
 
     // MARK: Beginning a renewal
@@ -123,7 +127,8 @@ struct HeldLease: Sendable {
         }
         renewal?.retryAt = .distantFuture
         renewal?.askAgain(failed)
-        // This renewal may be won without the node for which the extra one was planned.
+        // An extra renewal is due, to restore the key on one particular node. The renewal in progress may reach its
+        // quorum without that node, so queue the extra renewal to run afterwards.
         if isExtra { requestRenewal(ttl: extraRenewalTTL(at: context.now), callers: [], at: context) }
     }
 
@@ -133,7 +138,7 @@ struct HeldLease: Sendable {
         self.renewal?.retryAt = retryAt
     }
 
-    /// Begins a renewal, or plans it for the end of the one under way.
+    /// Begins a renewal, or queues it if another renewal is in progress.
     mutating func requestRenewal(ttl: Nanoseconds, callers: [ExtensionID], at context: borrowing Context) {
         if !callers.isEmpty { lateReplyDeadline = context.now + context.policy.lateReplyTimeout }
         let earlier = pending ?? (ttl, [])
@@ -154,11 +159,13 @@ struct HeldLease: Sendable {
         )
     }
 
-    /// Returns the nodes to ask.
+    /// Marks the current renewal as sent, and returns the nodes to which the caller must send it.
     mutating func markRenewalSent(at now: Instant) -> NodeSet {
         guard var renewal = renewal.take() else { return NodeSet() }
         defer { self.renewal = renewal }
-        // If nothing was sent before, an automatic renewal may count from now. The TTL of any other was meant from its start.
+        // The new validity is measured from `start`. An automatic renewal resets `start` when it is first sent, so that
+        // a delay in sending does not shorten the validity. This is safe, because no node has received the renewal yet.
+        // Other renewals keep `start`, because the requested TTL is meant to run from the original `start`.
         if !renewal.wasSent, autoRenew, renewal.callers.isEmpty { renewal.start = now }
         renewal.wasSent = true
         return exchange(&renewal.unsent, with: NodeSet())
@@ -168,12 +175,14 @@ struct HeldLease: Sendable {
 
     mutating func recordSuccess(of renewal: Renewal, policy: Policy) {
         let reached = Rules.validUntil(start: renewal.start, ttl: renewal.ttl, drift: policy.drift(of: renewal.ttl))
-        // A TTL that is shorter than what is left shortens nothing, here as on the nodes.
+        // A renewal never shortens the validity, just as the nodes never shorten a key's expiry.
         validUntil = min(max(validUntil, reached), maximumHoldEnd)
         keysExpireAt = max(keysExpireAt, renewal.start + renewal.ttl)
         isFailing = false
         clockGain = nil
-        // An extension by a shorter TTL must not put off the regular renewal, because the keys end as much earlier.
+        // Schedule the next renewal one interval after the start of this renewal. If this renewal used a shorter TTL
+        // than the lease's own, the keys may expire sooner than usual. In that case, schedule the next renewal earlier
+        // too.
         nextRenewal = regularRenewal(after: min(renewal.start, keysExpireAt - ttl))
     }
 
@@ -183,7 +192,7 @@ struct HeldLease: Sendable {
         nextRenewal = context.now + retryDelay + Nanoseconds(upTo: retryDelay, random: context.random())
     }
 
-    /// Removes the callers from the renewal under way and from the pending one.
+    /// Removes and returns the callers of the current and the pending renewal.
     mutating func takeCallers() -> [ExtensionID] {
         let callers = (renewal?.callers ?? []) + (pending?.callers ?? [])
         renewal?.callers = []
@@ -192,16 +201,18 @@ struct HeldLease: Sendable {
         return callers
     }
 
-    /// Ends the renewal under way and the pending one. Returns their callers.
+    /// Cancels the current and the pending renewal, and returns their callers.
     mutating func cancelRenewals() -> [ExtensionID] {
         (renewal.take()?.callers ?? []) + (pending.take()?.callers ?? [])
     }
 
-    /// Subtracts a ``ClockGain``, and restarts the renewal, because votes from before the gain say nothing about the time after it.
-    /// Returns until when the holder may rely on the lease until that renewal is won.
+    /// Subtracts time that our clock may have missed (a ``ClockGain``) from the validity, and begins a new renewal. Any
+    /// renewal in progress is replaced, because its votes may be stale.
     ///
-    /// If the gain exceeds the validity, that is now, but ``validUntil`` stays, so that the renewal can still be won. Then
-    /// ``ClockGain/exceedsValidity`` makes a failure of that renewal a loss.
+    /// If the gain exceeds the remaining validity, the new renewal decides whether the lease is lost. The gain is then
+    /// not subtracted: the lease would expire, and an expired lease cannot be renewed.
+    ///
+    /// - Returns: The instant until which the holder may rely on the lease; the current time if no validity is left.
     mutating func subtract(_ gain: Nanoseconds, at context: borrowing Context) -> Instant {
         var total = clockGain ?? ClockGain()
         total.length = total.length + gain

@@ -1,18 +1,20 @@
-/// What one node said to one command of an attempt, an extension or a release.
+/// One node's result for one command of an attempt, a renewal or a release.
 package enum Vote: Hashable, Sendable {
     /// No answer yet.
     case pending
     /// The node acquired, extended or deleted the key.
     case granted
-    /// Our key is set, but the node has this fencing token, which is not lower than the proposed one.
+    /// The node has set our key, but rejected the proposed fencing token as too low. The associated value is the node's
+    /// counter, which the token must exceed.
     case fencingTokenTooLow(Int64)
     /// The key holds another owner ID.
     case heldByAnother
-    /// The key is not there. Only for extensions and releases.
+    /// The key does not exist. An acquire command never gets this vote.
     case missing
-    /// The node was not asked, because other requests of this process hold the resource or are ahead.
+    /// The node was not asked, because another request of this process holds the resource or is ahead in the local
+    /// queue.
     case notAsked
-    /// No answer that counts. It is unknown whether the command was applied.
+    /// The node gave no usable answer. The command may or may not have been applied.
     case failed(Failure)
 
     /// Whether the node has our key.
@@ -23,50 +25,53 @@ package enum Vote: Hashable, Sendable {
         }
     }
 
-    /// Whether the node says that it does not have our key.
+    /// Whether the node has reported that it does not have our key.
     var lacksKey: Bool { self == .missing || self == .heldByAnother }
 
     package var isFailure: Bool { if case .failed = self { true } else { false } }
     var isLate: Bool { if case .failed(.timedOut) = self { true } else { false } }
     package var isQuarantined: Bool { if case .failed(.quarantined) = self { true } else { false } }
 
-    /// Why a node's vote does not count.
+    /// The reason why a node's vote does not count toward the quorum.
     package enum Failure: Error, Hashable, Sendable {
         /// The node is late: it has not answered within the node timeout. Its answer may still replace this vote.
         case timedOut
-        /// Not asked, because it left earlier commands unanswered for longer than the node timeout.
+        /// The command was not sent, because the node has left earlier commands unanswered for longer than the node
+        /// timeout.
         case stalled
-        /// Not asked, because there is no connection to it, and why.
+        /// The command was not sent, because there is no connection to the node. The text gives the reason.
         case unreachable(String)
-        /// The connection ended before the answer came.
+        /// The connection was closed before the answer arrived.
         case connectionLost(String)
         /// The node answered with an error.
         case errorReply(String)
-        /// The node's reply is not an answer to the command.
+        /// The node's reply is not valid for the command.
         case protocolViolation(String)
-        /// The node reported a fencing token that clocks and raises do not explain. The number is not adopted.
+        /// The node reported a fencing counter that is too large to be real, so the client ignores the counter.
         case implausibleCounter(Int64)
-        /// Not asked, because too many commands wait for the nodes already.
+        /// The command was not sent, because too many commands are already pending.
         case overloaded
-        /// Not asked or not counted, because locks that the node granted may be gone without its knowledge. The vote
-        /// was given at this instant.
+        /// The command was not sent, or its answer is ignored, because the node may have lost locks that it granted
+        /// earlier. `at` is the time of this vote.
         indirect case quarantined(Quarantine, at: Instant)
-        /// Not asked, because it is the same server as this node, which has the server's vote.
+        /// The command was not sent, because this node and another node are the same server, which may vote only once.
+        /// The associated value is the index of the other node.
         case sameServer(as: Int)
     }
 }
 
 typealias NodeFailure = (node: Int, failure: Vote.Failure)
 
-/// The counted votes of one attempt or extension.
+/// The votes of one attempt or renewal.
 ///
-/// Decisions read a set of nodes for each kind of vote. A round in which all nodes grant needs no array.
+/// The tally keeps a set of nodes for each kind of vote, and decisions read those sets. A round in which all nodes
+/// grant allocates no array.
 package struct Tally: Sendable {
-    /// The votes of the nodes that have not granted, by node. Empty before the first one.
+    /// The votes other than grants, indexed by node. The array is empty until the first such vote.
     private var others: [Vote] = []
     private let nodes: NodeSet
     package private(set) var granted = NodeSet()
-    /// Nodes that refused: the key is held by another, or missing.
+    /// The nodes that refused, because the key is missing or has another owner ID.
     package private(set) var refused = NodeSet()
     package private(set) var failed = NodeSet()
     /// Nodes that granted, but did not accept the fencing token.
@@ -76,7 +81,8 @@ package struct Tally: Sendable {
         self.nodes = NodeSet(first: nodes)
     }
 
-    /// Records a vote. A later vote of a node replaces an earlier one: an answer after the time-out still counts.
+    /// Records a vote, replacing any earlier vote of that node. So an answer that arrives after the timeout still
+    /// counts.
     mutating func record(_ vote: Vote, of node: Int) {
         precondition(nodes.contains(node), "vote from an unknown node")
         granted.remove(node)
@@ -99,19 +105,19 @@ package struct Tally: Sendable {
         return others.isEmpty ? .pending : others[node]
     }
 
-    /// The votes of all nodes, in their order.
+    /// The votes of all nodes, indexed by node.
     package var votes: [Vote] { nodes.map { self[$0] } }
 
-    /// Nodes whose vote is missing.
+    /// The nodes that have not voted yet.
     var pending: NodeSet { nodes.subtracting(locked).subtracting(declined) }
 
-    /// The nodes among the failed ones whose answer may still come.
+    /// The ``failed`` nodes that have only timed out, and may still answer.
     var late: NodeSet { failed.filter { others[$0].isLate } }
 
     /// Whether every node has answered, failed or timed out.
     var isComplete: Bool { pending.isEmpty }
 
-    /// Nodes that have our key, whatever they say about its number.
+    /// The nodes that have our key, whether or not they accepted the fencing token.
     var locked: NodeSet { granted.union(tooLow) }
 
     /// Nodes that refused or failed.

@@ -1,138 +1,163 @@
-/// Limits that the core never exceeds. Each has a test.
+/// The fixed limits of the core. Each limit has a test.
 @usableFromInline
 package enum Limits {
-    /// Nodes of one lock service. More nodes would add latency, and no availability worth having.
+    /// The maximum number of nodes. More nodes would add latency without a useful gain in availability.
     package static let nodes = 15
 
-    /// Permits of one resource: as many clients can hold it at the same time.
+    /// The maximum number of permits of a semaphore, and so of clients that hold it at the same time.
     package static let permits = 256
 
-    /// Readers of one resource at the same time. A node refuses more, with an error.
+    /// The maximum number of concurrent readers of one resource. A node rejects further readers with an error.
     package static let readers = 100_000
 
-    /// Entries in the wait queue of one name. A process puts only its first request there. Further requests wait behind all of
-    /// these, in no order.
+    /// The maximum number of entries in the wait queue of one resource. A process adds an entry only for its first
+    /// waiting request. A request that finds the queue full gets no entry. Such requests wait behind all entries, in no
+    /// particular order.
     package static let waiters = 4_096
 
-    /// How much longer an entry lasts than two fallback delays, or than the wait of its request.
+    /// The margin that is added to the lifetime of a wait queue entry. The base lifetime is twice
+    /// ``Settings/fallbackDelay``, or the time until the request's deadline if that is shorter.
     package static let entryMargin = Nanoseconds.milliseconds(500)
 
-    /// Attempts in a row whose votes may be split before the nodes count as unavailable.
+    /// The maximum number of consecutive attempts that fail because the votes are split between competing clients.
+    /// After that, the nodes are reported as unavailable.
     package static let splitVotes: UInt8 = 10
 
-    /// Waiters that a reader or a request for a permit may pass, because they do not exclude it.
+    /// The maximum number of waiters that a request may overtake in a wait queue. Only readers and semaphore requests
+    /// can overtake, and they overtake only waiters with which they can share the lock.
     package static let passedWaiters = 64
 
-    /// Readers or holders of permits, and waiters, that a node lists when it is asked about a key.
+    /// The maximum numbers of shared holders (readers or permit holders) and of waiters that a node lists in a
+    /// ``KeyReport``.
     package static let reportedHolders = 256
     package static let reportedWaiters = 64
 
-    /// The longest text of a ``VersionedValue``, in bytes.
+    /// The maximum length of the text of a ``VersionedValue``, in bytes.
     package static let valueBytes = 8_192
-    /// The longest time of a minimum hold that is copied from another node: a leap year and a day.
+    /// The maximum TTL of a key that is copied to another node to preserve a minimum hold time. The limit is a leap
+    /// year plus one day.
     package static let copiedKeyTime = Nanoseconds.seconds(367 * 86_400)
 
-    /// Bytes of one resource name, including its prefix.
+    /// The maximum length of a resource name in bytes, including the key prefix.
     package static let resourceBytes = 1_024
 
-    /// Bytes of the label that follows the owner ID in the value of a key.
+    /// The maximum length in bytes of the label that follows the owner ID in a key's value.
     package static let labelBytes = 128
-    /// Bytes of the text that a user adds to that label. Host name, process ID and start time take the rest.
+    /// The maximum length in bytes of the text that a user adds to a key's label. The rest of the label is for the host
+    /// name, process ID and start time.
     package static let holderBytes = 40
 
-    /// Commands that wait for one node: unanswered, or queued until it is connected. Beyond this, votes fail at once.
+    /// The maximum number of pending commands for one node: unanswered, or queued until the node is connected. Further
+    /// commands, except releases, fail immediately.
     package static let commandsPerNode = 65_536
 
-    /// The initial and the greatest ``InFlightLimit`` of a node, in commands. At a round trip of 50 ms, the greatest allows 40,000
-    /// commands a second.
+    /// The initial and the maximum ``InFlightLimit`` of a node, in commands. With a round trip of 50 ms, the maximum
+    /// allows 40,000 commands per second.
     package static let inFlightLimit = 64...2_048
-    /// The limit of a node that is overloaded, in commands.
+    /// The minimum to which the ``InFlightLimit`` of an overloaded node is lowered, in commands.
     static let lowestInFlightLimit = 4
 
-    /// How long an attempt may wait for capacity at the nodes although its request has less time to wait, in node timeouts.
+    /// An attempt may wait unsent in the ``Backlog`` for at least this many node timeouts, even if the request's
+    /// deadline passes sooner.
     package static let timeoutsInBacklog: Int64 = 4
 
-    /// Instants in a renewal interval over which first renewals are spread. Leases that share an instant share a write.
+    /// The number of time slots into which a renewal interval is divided. The first renewals of many leases are spread
+    /// over these slots, and renewals in the same slot are sent in one write.
     package static let renewalInstants: Int64 = 64
 
-    /// How long after its batch a command may be written before its node gets that time back.
+    /// If the driver writes a command at least this long after the engine created it, the command's node timeout
+    /// restarts.
     package static let lateWrite = Nanoseconds.milliseconds(1)
 
-    /// Repairs of a lease between one round that was won and the next.
+    /// The maximum number of repairs after a lease is granted, and again after each successful renewal. A repair sets
+    /// the lease's key on a node that lacks it.
     package static let repairsPerRound = 8
 
-    /// Commands that wait for one node and beyond which it gets no repairs, because other commands are more urgent.
+    /// A node with more pending commands than this is sent no repairs (commands that restore a missing key), because
+    /// its other commands are more urgent.
     package static let commandsBeforeRepairs = 1_024
 
-    /// Requests that an engine serves at the same time: waiting, held or being released.
+    /// The maximum number of concurrent sessions in one engine: waiting, held or being released.
     package static let sessions = 1 << 24
 
-    /// Resources that one process subscribes to. Requests for further resources poll, and stay out of the wait queues.
+    /// The maximum number of resources that one process subscribes to. Requests for further resources poll, and do not
+    /// join the wait queues.
     package static let watchedResources = 65_536
 
-    /// The longest wait of a caller that is not worth a subscription.
+    /// A request subscribes to notifications only if more than this time is left until its deadline.
     package static let shortestWatchedWait = Nanoseconds.milliseconds(5)
 
-    /// How long a resource is remembered, and subscribed to, after its last use, if others contended for it.
+    /// The time for which the local queue and the subscription of a contended resource are kept after their last use.
     package static let localQueueLinger = Nanoseconds.seconds(1)
 
-    /// How long subscription connections are kept after the last subscription.
+    /// The time for which subscription connections stay open after the last subscription has ended.
     package static let listenerLinger = Nanoseconds.seconds(30)
 
-    /// How long a node that has refused a subscription is sent no other.
+    /// The delay before the client tries to subscribe again on a node that has refused a subscription.
     static let deniedSubscriptionDelay = Nanoseconds.seconds(30)
 
     package static let longestTTL = Nanoseconds.seconds(86_400)
 
-    /// The longest time between two renewals. A holder survives an outage of its TTL, less this time and the loss margin.
+    /// The maximum time between two renewals. A shorter interval lets a holder survive a longer outage. A lease
+    /// survives an outage of about `ttl - renewalInterval - lossMargin`.
     static let renewalInterval = Nanoseconds.seconds(5)
 
-    /// The largest gain of a node's clock between two readings that begins no quarantine.
+    /// The tolerance for a node's clock. If the clock jumps forward by more than this between two readings, the node is
+    /// quarantined.
     static let clockCorrection = Nanoseconds.seconds(3)
 
-    /// The shortest time between two reports that keys of one node may end early.
+    /// The minimum time between two warnings that the keys of one node may expire early.
     static let warningInterval = Nanoseconds.seconds(60)
 
-    /// The shortest time between a probe and the one before a renewal.
+    /// The maximum age of a node's ``ServerInfo`` when a renewal is sent. If the info is older, the client first
+    /// requests it again (a probe).
     static let probeIntervalOfRenewals = Nanoseconds.milliseconds(100)
 
-    /// How often a reclaim is tried within the short quarantine.
+    /// The number of fast retries to restore our key on a node that has lost data (a ``Reclaim``). The retry delay is
+    /// ``QuarantineTimes/reaction`` divided by this number.
     static let reclaimTries: Int64 = 15
 
-    /// The time between two dials of a ``PrimaryCheck`` that has evidence.
+    /// The interval at which the client opens a new connection to check that a server is still the primary
+    /// (``PrimaryCheck``). The client checks more often if it suspects a failover.
     static let dialIntervalWithEvidence = Nanoseconds.seconds(16)
 
-    /// For how long a missing replica may be about to replace its primary. Sentinel takes 30 s to notice a failure by default, and some
-    /// charts for Kubernetes 60 s.
+    /// The time for which a failover is suspected after a replica has disappeared. Sentinel needs 30 s to detect a
+    /// failure by default, and 60 s with some Kubernetes charts.
     package static let failoverSuspicion = Nanoseconds.seconds(120)
 
-    /// How many elements a reused array keeps capacity for after a large batch.
+    /// The maximum capacity, in elements, that a reused array keeps after a large batch.
     @usableFromInline package static let keptElements = 1_024
-    /// The same in bytes, for the commands that one turn of the driver has gathered to send.
+    /// The maximum capacity, in bytes, that a reused buffer of outgoing commands keeps after a large batch.
     package static let keptBytes = 65_536
 
-    /// Servers that are remembered for one node's address within the recovery time. Beyond this the oldest is forgotten:
-    /// a server that is started so often does not come back under its old run ID.
+    /// The maximum number of servers that the client remembers for each node. The client uses them to detect two nodes
+    /// that are the same server (see ``ServerNames``).
+    ///
+    /// Beyond this number, the oldest entry is dropped. That happens when a server keeps restarting, and is harmless:
+    /// each restart creates a new run ID, and an old run ID never returns.
     package static let recentServers = 8
 
-    /// How late a driver may call an engine before this counts as a pause. Timers are up to 44 ms late on a machine that
-    /// is not busy.
+    /// If the engine is called at least this long after its deadline, it assumes that the process was paused. A lower
+    /// threshold would report false pauses, because timers fire up to 44 ms late even on an idle machine.
     package static let shortestPause = Nanoseconds.milliseconds(50)
 
-    /// Pauses of this process that an engine remembers. For a lease that spans more pauses, the last ones are reported.
+    /// The number of pauses of this process that an engine remembers. If a lease spans more pauses, only the latest are
+    /// reported.
     package static let keptPauses = 8
 
-    /// Calls for each request, or of one node beyond its commands, in one timer input. The rest waits for the next timer
-    /// input, so that an instant that stays due cannot keep the engine in this one.
+    /// The maximum number of timer handler calls for each session or node, each time that the engine's timer fires. A
+    /// node gets one more call for each pending command.
+    ///
+    /// The limit prevents an endless loop if a deadline never advances. Remaining work is done when the timer next
+    /// fires.
     package static let callsPerTimer = 8
 
-    /// Timer inputs in a row after which the engine is still due. After this many, the engine makes no progress: the
-    /// driver backs off and reports it.
+    /// The engine is considered stuck when its timer has fired this many times in a row without progress. The driver
+    /// then backs off and reports the problem; see ``ProgressWatch``.
     package static let idleTimers = 16
 
-    /// The pause between two timer inputs of an engine that makes no progress, doubled from the first to the longest.
-    /// 10 ms is 100 inputs a second, which cost little. It is also the longest that another lock's deadline waits
-    /// because of this.
+    /// The initial and the maximum backoff of the timer while the engine is stuck. The backoff doubles each time. The
+    /// maximum of 10 ms is long enough to use little CPU, and short enough to barely delay the timers of other locks.
     package static let firstIdleDelay = Nanoseconds.milliseconds(1)
     package static let longestIdleDelay = Nanoseconds.milliseconds(10)
 
@@ -141,26 +166,32 @@ package enum Limits {
 // MARK: - Fencing tokens
 
 extension Limits {
-    /// The highest fencing token, 2^52 + 2^51. Clients propose no higher one, and nodes store no higher one.
+    /// The highest fencing token, 2^52 + 2^51. Clients never propose a higher token, and nodes never store one.
     ///
-    /// It leaves 2^51 tokens for raises, which go up by one: at a million grants of one resource a second, these last
-    /// 71 years. It is below 2^53, so that Lua, JSON and JavaScript keep every digit.
+    /// Timestamps use the tokens up to 2^52. Above that, tokens go up by one with each grant. The remaining 2^51 tokens
+    /// last 71 years at a million grants of one resource per second. The limit is below 2^53, so that Lua, JSON and
+    /// JavaScript keep every digit.
     package static let highestFencingToken: Int64 = (1 << 52) + (1 << 51)
 
-    /// The highest token that is proposed from a clock: 2^52 µs, the year 2112. A higher reading is capped,
-    /// because one broken clock would use up all tokens. Higher tokens are for raises, which go up by one.
+    /// The highest fencing token that is taken from a clock: 2^52 µs, the year 2112. A later time is capped at this
+    /// value, so that one broken clock cannot use up all tokens. Above this value, tokens go up by one with each grant.
     package static let fencingProposal: Int64 = 1 << 52
 
-    /// How far a counter above ``fencingProposal`` may exceed the counters of other nodes. If those nodes have
-    /// missed more grants than this, a correct counter counts as implausible.
+    /// The tolerance for comparing the fencing counters of different nodes, which differ when a node misses grants.
+    ///
+    /// The comparison applies only to a counter above ``fencingProposal``. If that counter exceeds the others by more
+    /// than this tolerance, it is rejected as implausible, even if it is correct.
     package static let fencingCountersMissed: Int64 = 65_536
 
-    /// Whether a counter is above what clocks propose, or near enough to confirm such a counter.
+    /// Whether a fencing counter is near or above the largest timestamp (``fencingProposal``). A counter above the
+    /// largest timestamp must be confirmed by other nodes, whose counters may be slightly below that timestamp.
     static func isNearClocksEnd(_ counter: Int64) -> Bool { counter > fencingProposal - fencingCountersMissed }
 
-    /// The most raises of one attempt. One is enough unless a node answers late with a still higher counter.
+    /// The maximum number of times that one attempt raises its fencing token. One raise is enough unless a node answers
+    /// late with a still higher counter.
     package static let fencingRaises: UInt32 = 3
 
-    /// The most keys whose fencing counter a client remembers. It forgets the older half first.
+    /// The maximum number of keys whose fencing counter a client caches. When the cache is full, the older half is
+    /// evicted.
     package static let fencingCountersRemembered = 8_192
 }

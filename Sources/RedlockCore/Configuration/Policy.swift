@@ -1,47 +1,54 @@
-/// Everything that follows from the ``Settings`` and the stores of the nodes. It never changes.
+/// The timeouts and other constants that are computed from the ``Settings`` and the types of the nodes.
 ///
-/// The engine, the simulator's checker and the doctor all read their timeouts here, so they cannot disagree. The defaults in the
-/// comments are those for Redis nodes.
+/// The engine, the simulator's checker and `redlock doctor` all read their timeouts here, so they cannot disagree. The
+/// defaults in the comments apply to Redis nodes.
 package final class Policy: Sendable {
     // MARK: Nodes
 
-    /// The store of each node. A node that is in two lists is here once.
+    /// The capabilities of each node's store. A node that is in both the old and the new node list appears only once.
     let stores: [Capabilities]
     let nodeCount: Int
     package let quorum: Quorum
-    /// Whether every quorum has a node with a ``WaitQueue``.
+    /// Whether every possible quorum includes a node with a ``WaitQueue``.
     let hasQueues: Bool
-    /// The nodes whose votes need a recent ``PrimaryCheck``.
+    /// The nodes whose votes count only after a recent ``PrimaryCheck``.
     let needingPrimaryCheck: NodeSet
 
     // MARK: Slow nodes
 
-    /// How long a command may take before its node is late: the setting, for each round trip that the slowest store needs.
+    /// The time after which a node that has not answered a command is *late*: the configured node timeout, multiplied
+    /// by the number of round trips that the slowest store needs.
     package let nodeTimeout: Nanoseconds
-    /// For how long a caller waits for the answers of late nodes: 3 s by default.
+    /// The time for which a caller waits for the answers of late nodes: 3 s by default.
     package let lateReplyTimeout: Nanoseconds
-    /// An answer that takes longer shows an overload, and not just distance: 2 s by default. SQL servers and etcd get the whole patience,
-    /// because a command waits there for the transaction before its own.
+    /// The response time above which a node is considered overloaded: 2 s by default. For SQL servers and etcd it is as
+    /// long as ``lateReplyTimeout``, because a command there must wait for the previous transaction.
     let overloadDelay: Nanoseconds
-    /// For how long a request or a shutdown waits for nodes that are away: one dial and one late answer, 5 s by default.
+    /// The time for which a request or a shutdown waits for unavailable nodes: one dial timeout plus the late-reply
+    /// timeout, 5 s by default.
     package let quorumWait: Nanoseconds
-    /// For how long after a node has stopped answering it is expected back: 10 s by default. After that, requests do not wait for it.
+    /// Requests stop waiting for a node once it has been down for this long: 10 s by default.
     let outageWindow: Nanoseconds
-    /// How long a dial, or a connection with unanswered commands, may stay silent before it is closed: 30 s by default.
+    /// The time after which a silent connection is closed: 30 s by default. The timeout applies while the client is
+    /// connecting or has commands in flight.
     let silenceTimeout: Nanoseconds
-    /// The longest ``Capabilities/shortestDialTimeout`` of the stores.
+    /// The extra time to allow for stores that are slow to connect, such as SQL servers: the largest
+    /// ``Capabilities/shortestDialTimeout`` among the nodes.
     package let slowDialAllowance: Nanoseconds
 
     // MARK: Nodes that lose data
 
-    /// For how long votes count after a ``PrimaryCheck``: 2.5 s by default.
+    /// The time for which a node's votes count after a successful ``PrimaryCheck``: 2.5 s by default.
     let primaryCheckLifetime: Nanoseconds
     /// The time between two regular probes of a server: 1 s by default.
     let probeInterval: Nanoseconds
-    /// The shortest time between two dials of a ``PrimaryCheck``: 0.5 s by default.
+    /// The minimum time between two connection attempts that check whether a server is still the primary
+    /// (``PrimaryCheck``): 0.5 s by default.
     let dialSpacing: Nanoseconds
     package let longestAttempt: Nanoseconds
-    /// By how much the ``nodeTimeout`` is below its default; see ``VetoTimeout``.
+    /// The extra time that a node gets to answer while any node is recovering from data loss. During a recovery, a
+    /// single refusal can block the lock, so a slow node must not time out too soon; see ``VetoTimeout``. The value is
+    /// zero unless ``nodeTimeout`` is shorter than its default.
     let vetoAllowance: Nanoseconds
 
     // MARK: Settings that apply unchanged
@@ -67,7 +74,8 @@ package final class Policy: Sendable {
         nodeCount = stores.count
         quorum = Quorum(nodes: nodeCount, lists: lists)
         let all = NodeSet(first: nodeCount)
-        // Queues keep no order if a request can win a list without them.
+        // A client could bypass the wait queues if the nodes without queues make a quorum by themselves. In that case,
+        // fair ordering is turned off.
         hasQueues = !quorum.isMetInOneList(by: all.filter { !stores[$0].hasAllModes })
         needingPrimaryCheck = all.filter { settings.quarantines && stores[$0].canBeDeposed }
 
@@ -81,7 +89,8 @@ package final class Policy: Sendable {
         slowDialAllowance = stores.map(\.shortestDialTimeout).reduce(.zero, max)
         quorumWait = max(settings.connectTimeout, slowDialAllowance) + lateReplyTimeout
 
-        // Safety needs these to be shorter than the quarantine, so they are fractions of it, and no other setting has a part in them.
+        // For safety, the following times must be shorter than the quarantine of a node that has lost data. So they are
+        // computed from the quarantine, and not from the configured timeouts.
         let reaction = settings.quarantineTimes.reaction
         primaryCheckLifetime = reaction * 5 / 6
         probeInterval = reaction / 3
@@ -89,11 +98,14 @@ package final class Policy: Sendable {
         longestAttempt = Rules.longestAttempt(settings)
     }
 
-    /// After this time without an answer, a dial is late; see ``Dialer``.
+    /// The time after which a connection attempt to this node is considered late, so that another attempt may start;
+    /// see ``Dialer``.
     package func dialTimeout(of node: Int) -> Nanoseconds { max(connectTimeout, stores[node].shortestDialTimeout) }
 
-    /// After this much silence, a new connection that answers replaces the open one: 1 s by default. MySQL and etcd answer a new
-    /// connection while a slow commit blocks the open one, so they get the whole patience.
+    /// The time for which a node's connection must be silent before a new connection replaces it: 1 s by default.
+    ///
+    /// MySQL and etcd get the whole late-reply timeout, because a slow commit can block a healthy connection to these
+    /// servers.
     func silenceBeforeReplacement(of node: Int) -> Nanoseconds {
         max(max(nodeTimeout * 2, probeInterval), stores[node].isPipelined ? .zero : lateReplyTimeout)
     }

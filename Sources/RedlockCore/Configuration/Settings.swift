@@ -1,30 +1,38 @@
-/// What a user can choose. These are the only defaults: the library, the command, the simulator and the tests all begin with them.
+/// The user's settings. The defaults are defined only here, and the library, the command-line tool, the simulator and
+/// the tests all use them.
 ///
-/// `Redlock.Configuration` documents the settings and checks their ranges. Decisions read the ``Policy`` that follows from them.
+/// `Redlock.Configuration` documents the settings and checks their ranges. Decisions read the ``Policy`` that is
+/// derived from the settings.
 package struct Settings: Sendable {
     package static let standard = Settings()
     package static let defaultTTL = Nanoseconds.seconds(30)
 
-    /// How long one round trip may take before the node is late; see LateReplies.swift.
+    /// The time that one round trip may take before the node is considered late; see LateReplies.swift.
     package var nodeTimeout = Nanoseconds.milliseconds(500)
-    /// How long a node may take to be connected and identified.
+    /// The timeout for connecting to a node, including the handshake that identifies the server.
     package var connectTimeout = Nanoseconds.seconds(2)
-    /// Whether a node that may have lost locks grants no new ones for a time; see ``DataLossTracker``.
+    /// Whether to quarantine a node that may have lost locks. A quarantined node grants no new locks; see
+    /// ``DataLossTracker``.
     package var quarantines = true
-    /// The recovery time also applies with the quarantine off, to aliases.
+    /// The durations of the two phases that follow a node's data loss: quarantine and recovery. ``ServerNames`` also
+    /// remembers a node's former servers for the recovery duration, even if ``quarantines`` is false.
     package var quarantineTimes = QuarantineTimes.standard
-    /// Whether to watch the wall clocks of the nodes and of this machine.
+    /// Whether to watch the wall clocks of the nodes and of this machine for forward jumps.
     package var watchesClocks = true
-    /// By how much the rates of clocks may differ, in parts per million of the TTL.
+    /// The maximum difference between the rates of two clocks, in parts per million of the TTL.
     package var driftPartsPerMillion: Int64 = 10_000
     package var retryDelay = Nanoseconds.milliseconds(100)
     package var retryJitter = Nanoseconds.milliseconds(100)
-    /// The shortest time after which a waiter that gets no notification asks again; the longest is half as much again.
+    /// The delay after which a waiter retries if it receives no notification. The actual delay is between 1 and 1.5
+    /// times this value.
     package var fallbackDelay = Nanoseconds.seconds(1)
-    /// How long before the end of validity a loss is reported; nil for a tenth of the TTL.
+    /// The advance warning of a loss: the holder is told to stop this long before its lease expires. Nil for a tenth of
+    /// the TTL.
     package var lossMargin: Nanoseconds?
-    /// The initial and the greatest ``InFlightLimit`` of a node, in commands. Only tests and the simulator change it.
+    /// The initial and the maximum ``InFlightLimit`` of a node, in commands. Only tests and the simulator change this
+    /// setting.
     package var inFlightLimit = Limits.inFlightLimit
-    /// Whether a shutdown waits for the ``Outbox`` of a node. It must not if a test's clock stands still.
+    /// Whether a shutdown waits until undelivered releases (``Outbox``) have reached their nodes. Must be false in a
+    /// test whose clock does not advance.
     package var awaitsOutboxes = true
 }

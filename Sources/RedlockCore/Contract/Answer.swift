@@ -1,17 +1,19 @@
-/// What a node says to one ``Command``, in the same terms for every store.
+/// A node's reply to one ``Command``, in a form that is independent of the store.
 package enum Answer: Hashable, Sendable {
-    /// The node did it. If a fencing token was offered, the node accepted that token.
+    /// The node carried out the command. If a fencing token was offered, the node accepted that token.
     case granted
-    /// The key is ours, but the node has this fencing counter, which is not lower than the offered token.
+    /// The key is ours, but the offered fencing token is too low: it must be above the node's fencing counter. The
+    /// associated value is that counter.
     case tooLow(Int64)
-    /// The key is another client's, or is kept for a waiter.
+    /// The key belongs to another client, or is reserved for a waiter.
     ///
-    /// - `remaining`: How long that lasts; `forever` without an expiry, nil if it was not asked.
-    /// - `owner`: Whose key it is, if that was asked.
-    /// - `ahead`: How many waiters come before this request.
+    /// - `remaining`: The time until the key or the reservation expires, if the command asked for it. A key without an
+    ///   expiry has `forever`.
+    /// - `owner`: The owner ID in the key, if the command asked for it.
+    /// - `ahead`: The number of waiters ahead of this request.
     indirect case refused(
         Blocker = .holder, remaining: Nanoseconds? = nil, owner: OwnerID = .anonymous, ahead: Int = 0)
-    /// The node has no key of ours.
+    /// The node does not have our key.
     case missing
     /// A repair found the key missing, and has set it.
     case repaired
@@ -19,19 +21,21 @@ package enum Answer: Hashable, Sendable {
     case released
     indirect case failed(NodeError)
 
-    /// The time since 1970.
+    /// The node's wall clock, as the time since 1970.
     case clock(Nanoseconds)
     indirect case identity(Handshake)
     indirect case key(KeyReport)
 
-    /// A refusal with a time that a server reported, whatever that is.
+    /// Creates a refusal from the remaining time that a server reported. Any value is accepted, and clamped to the
+    /// valid range.
     package static func refused(
         _ blocker: Blocker = .holder, milliseconds: Int64, owner: OwnerID = .anonymous, ahead: Int = 0
     ) -> Answer {
         .refused(blocker, remaining: Nanoseconds(clampingMilliseconds: milliseconds), owner: owner, ahead: ahead)
     }
 
-    /// The reading of a clock that a server reported; a failure unless it is between 1970 and 2100.
+    /// Creates an answer from the time that a server reported. The result is a failure unless the time is between 1970
+    /// and 2100.
     package static func clock(microseconds: Int64?) -> Answer {
         guard let microseconds, (0..<4_102_444_800_000_000).contains(microseconds) else {
             return .failed(.invalid, "the server reported an invalid time")
@@ -41,41 +45,45 @@ package enum Answer: Hashable, Sendable {
 
     package static func failed(_ kind: NodeError.Kind, _ text: String) -> Answer { .failed(NodeError(kind, text)) }
 
-    /// Nil unless it is the reading of a clock.
+    /// The node's time, if this is a `clock` answer; otherwise nil.
     package var wallClock: Nanoseconds? { if case .clock(let wall) = self { wall } else { nil } }
 
-    /// Nil unless it failed.
+    /// The kind of error, if this is a `failed` answer; otherwise nil.
     package var errorKind: NodeError.Kind? { if case .failed(let error) = self { error.kind } else { nil } }
 }
 
-/// Why a node refuses a key.
+/// The reason why a node refuses to grant a key.
 package enum Blocker: Hashable, Sendable {
     case holder
-    /// Of several names, the one at this position is held.
+    /// In a request for several resources, the resource at this index is held.
     case name(UInt8)
-    /// The permit is taken. For each permit, whether it is free.
+    /// The requested semaphore permit is taken. `free` shows for each permit whether it is available.
     case permitTaken(free: [Bool])
-    /// The request could have the lock, but an earlier waiter comes first.
+    /// The lock is available, but an earlier waiter has priority.
     case waiter
 }
 
-/// Why a node did not do what it was asked.
+/// The error with which a command failed on a node.
 package struct NodeError: Error, Hashable, Sendable {
-    /// The kinds differ in what the engine does.
+    /// The classes of errors that the engine handles differently.
     package enum Kind: Hashable, Sendable {
-        /// The user has no permission to it, or the server has no such command. To ask again is useless.
+        /// The user lacks the permission for the command, or the server has no such command. A retry would fail too.
         case denied
-        /// The server takes no writes, because it is a replica.
+        /// The server rejects writes, because it is a replica.
         case replica
-        /// The server lacks the script, or a cheaper way to send the command has failed. It must be sent the command again, with ``Command/ScriptMode/source``.
+        /// The command must be resent with the source of its script (``Command/ScriptMode/source``), usually because
+        /// the server has not cached the script.
+        ///
+        /// The Redis transport also returns this error if a batched command must be resent separately. This works
+        /// because commands with source are never batched.
         case unknownScript
-        /// The server's reply is no answer to the command.
+        /// The server's reply is not valid for the command.
         case invalid
         case other
     }
 
     package var kind: Kind
-    /// For people. Nothing is decided by it.
+    /// A human-readable message. No decision depends on this text.
     package var text: String
 
     package init(_ kind: Kind, _ text: String) {
@@ -96,7 +104,8 @@ package struct NodeError: Error, Hashable, Sendable {
 }
 
 extension Answer {
-    /// False if the answer would count as a success that the operation cannot have. Only a faulty link gives such an answer.
+    /// Whether this answer is possible for the operation; false indicates a faulty transport. Only the answers
+    /// `tooLow`, `repaired` and `released` are checked.
     func fits(_ operation: Command.Operation) -> Bool {
         switch self {
         case .tooLow:
@@ -110,7 +119,7 @@ extension Answer {
         }
     }
 
-    /// The vote that the answer to a verb is.
+    /// This answer as a vote. The answer must be the reply to a lock command (a ``Verb``).
     package var vote: Vote {
         switch self {
         case .granted, .repaired, .released: .granted

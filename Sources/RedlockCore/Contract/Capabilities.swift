@@ -1,40 +1,47 @@
-/// What the nodes of a store can do. It is known before any of them is dialled.
+/// The features and limits of a kind of store, such as Redis or etcd. They are known before any node is connected.
 package struct Capabilities: Hashable, Sendable {
     /// The name of the store, for messages.
     package let store: String
-    /// Whether it has every ``Mode``, and wait queues. Otherwise it has exclusive locks of one name.
+    /// Whether the store supports every ``Mode``, and wait queues. Otherwise it supports only exclusive locks on a
+    /// single resource.
     package var hasAllModes = false
     package var shortestTTL = Nanoseconds.zero
-    /// Whether it passes messages on to waiting clients, and counts these clients.
+    /// Whether the store can publish notifications to waiting clients, and count the subscribers.
     package var hasChannels = false
-    /// Whether its keys end by a wall clock, which can be set.
+    /// Whether the store expires keys by a wall clock, which can jump when it is set.
     package var hasWallClock = true
-    /// Whether a link that closes can still send its releases, although earlier commands are unanswered.
+    /// Whether a connection can send new commands while earlier ones are unanswered. If so, it can send all remaining
+    /// releases just before it closes.
     package var isPipelined = true
-    /// Whether a server can go on accepting writes after another one has taken its place.
+    /// Whether an old primary can keep accepting writes after a failover has replaced it.
     package var canBeDeposed = true
-    /// Whether a dial that begins beside an open connection can take its place. On PostgreSQL it only identifies the server, which is much cheaper.
+    /// Whether every new connection can be used for commands. False for PostgreSQL: if the node is already connected, a
+    /// new connection only identifies the server. That is much cheaper than setting the connection up for commands.
     package var canSelectAnyDial = true
-    /// How many round trips one command may take. The node timeout is for each of them.
+    /// The number of round trips that one command may need. The node timeout is multiplied by this number.
     package var roundTrips: Int64 = 1
-    /// The least time that a dial gets, whatever the connect timeout. A dial to a SQL server includes a name lookup and about ten round trips.
+    /// The minimum timeout for connecting, which overrides a shorter connect timeout. SQL servers need this minimum,
+    /// because connecting takes a DNS lookup and about ten round trips.
     package var shortestDialTimeout = Nanoseconds.zero
 
     package static let redis = Capabilities(store: "Redis", hasAllModes: true, hasChannels: true)
-    /// The nodes of `RedlockTesting`.
+    /// The in-memory nodes of `RedlockTesting`.
     package static let memory = Capabilities(store: "memory", hasAllModes: true, hasChannels: true, canBeDeposed: false)
-    /// A command to a SQL server waits for the transaction under way, and its own may have to be repeated.
+    /// `roundTrips` is 3 for SQL servers. A command may have to wait for the transaction in progress, then run its own
+    /// transaction, and then retry once.
     package static let postgreSQL = Capabilities(
         store: "PostgreSQL", hasChannels: true, canSelectAnyDial: false, roundTrips: 3,
         shortestDialTimeout: .seconds(10))
     package static let mariaDB = Capabilities(
         store: "MariaDB or MySQL", isPipelined: false, roundTrips: 3, shortestDialTimeout: .seconds(10))
-    /// etcd counts whole seconds, and looks for leases that are over twice a second. A transaction may need a lease first.
+    /// The minimum TTL is long, because etcd measures TTLs in whole seconds, and checks for expiry only twice a second.
+    /// `roundTrips` includes an extra round trip to create an etcd lease.
     package static let etcd = Capabilities(
         store: "etcd", shortestTTL: .seconds(5), hasWallClock: false, isPipelined: false, canBeDeposed: false,
         roundTrips: 4)
 
-    /// Why the store can never grant such a lock; nil if it can.
+    /// Returns the reason why the store can never grant a lock with this mode and TTL; nil if the store supports the
+    /// lock.
     package func problem(with mode: Mode, ttl: Nanoseconds = .forever) -> String? {
         guard hasAllModes || mode == .exclusive else {
             return "\(store) supports only exclusive locks on one resource; \(mode.name) needs Redis or Valkey nodes"
@@ -43,7 +50,7 @@ package struct Capabilities: Hashable, Sendable {
         return "\(store) expires locks in whole seconds; the ttl must be \(shortestTTL.secondsRoundedUp) s or more"
     }
 
-    /// The answer to a command that the store cannot carry out; nil if it can.
+    /// Returns the error answer for a command that the store does not support; nil for a supported command.
     package func refusal(of command: Command) -> Answer? {
         let reason: String?
         switch command.operation {
@@ -57,7 +64,8 @@ package struct Capabilities: Hashable, Sendable {
 }
 
 extension [Capabilities] {
-    /// Why no quorum of nodes with these capabilities can ever grant the request; nil if one can.
+    /// Returns the reason why nodes with these capabilities can never grant the request; nil if a quorum supports the
+    /// request.
     ///
     /// - Parameter lists: See ``Quorum/init(nodes:lists:)``.
     package func problem(with request: AcquireRequest, lists: [NodeSet]) -> String? {

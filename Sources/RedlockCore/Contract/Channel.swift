@@ -1,23 +1,26 @@
-/// What comes over a subscription connection: messages, and answers to subscriptions in their order.
+/// An event on a subscription connection: a published message, or the reply to a subscribe or unsubscribe command.
+/// Replies arrive in the order of the commands.
 package enum Push: Hashable, Sendable {
     case subscribed
     case unsubscribed
     case message(Channel.Message, key: [UInt8])
-    /// The node refused a subscription, and why. Usually the user has no permission to it.
+    /// The node refused a subscription with this error, usually because the user lacks the permission.
     case refused(String)
 }
 
-/// The channels on which clients are notified about a name, one for each key. A message only makes something happen earlier.
+/// The pub/sub channels that notify waiting clients, one channel for each key. A notification only makes a waiter retry
+/// earlier.
 package enum Channel {
     package static let prefix = "redlock:"
 
     package enum Message: Hashable, Sendable {
-        /// The head of this node's ``WaitQueue`` can have the lock now. Other processes need not receive it.
+        /// The first waiter in this node's ``WaitQueue`` can acquire the lock now. The associated value is that
+        /// waiter's sort key. Only that waiter's process needs this message.
         case turn(WaitQueue.Order)
-        /// All waiters are to ask again: a node without a queue has deleted the key, or the work is done.
+        /// All waiters should retry: a node without a wait queue has deleted the key.
         case free
 
-        /// Reads the ``payload``; nil for anything else.
+        /// Parses a ``payload``; returns nil for any other bytes.
         package init?(_ payload: [UInt8]) {
             if payload == Message.free.payload {
                 self = .free

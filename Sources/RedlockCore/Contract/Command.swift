@@ -1,19 +1,24 @@
-/// What a node is asked to do. A link translates it for its store, and returns one ``Answer``.
+/// A command to a node, independent of the store. The transport translates the command for its store, and returns one
+/// ``Answer``.
 package struct Command: Hashable, Sendable {
     package enum Operation: Hashable, Sendable {
         case verb(Verb)
-        /// Store the value under the key, unless that has this version or a higher one. Nil is no expiry. Answer in both cases: `granted`.
+        /// Store the value under the key, unless the stored version is equal or higher. The answer is `granted` in both
+        /// cases. If `milliseconds` is nil, the key does not expire.
         indirect case write(VersionedValue, milliseconds: Int64?)
         case ask(Question)
-        /// Store this text as the ``DataLossMarker``, if the node still has the other one. Answers: `granted`, `refused`.
+        /// Store the text as the ``DataLossMarker``, if the node's marker still equals `insteadOf` (compare-and-swap).
+        /// Answers: `granted`, `refused`.
         indirect case replaceMarker(String, insteadOf: String?)
     }
 
-    /// How a script is sent: as its digest, or as its source to a node that does not know it.
+    /// The form in which a Lua script is sent: as its digest, or as source code for a node that has not cached the
+    /// script.
     package enum ScriptMode: Hashable, Sendable {
         case digest
         case source
-        /// For an acquire or a release that cannot wait to be sent again: the link sends the source unless the server has it.
+        /// The transport sends the digest if it knows that the server has cached the script, and otherwise the source.
+        /// Used for acquires and releases that cannot afford the delay of a resend.
         case loaded
     }
 
@@ -22,11 +27,11 @@ package struct Command: Hashable, Sendable {
     package var ownerID: OwnerID
     package var scriptMode: ScriptMode
     package var mode: Mode
-    /// For an acquire or a release. Nil for a request that comes after all waiters, and does not join them. A store without
-    /// queues ignores it.
+    /// The request's wait queue entry, for an acquire or a release. If nil, the request ranks behind all waiters, and
+    /// does not join the queue. A store without wait queues ignores the entry.
     package var entry: WaitQueue.Entry?
-    /// For a release: whether another process may have set the key. Then the label in its value is not known, and that process
-    /// may be extending it.
+    /// Whether this release is for a key that another process may have set. In that case we do not know the holder's
+    /// label, and the other process may still be renewing the key.
     package var isForeign = false
 
     package init(
@@ -37,9 +42,9 @@ package struct Command: Hashable, Sendable {
         self.operation = operation
         self.key = key
         self.ownerID = ownerID
-        // A script that a node does not know is sent again as source, after what went out meanwhile. A repair must not
-        // come after the release of its key, and a release that leaves something must not come after the end of its key.
-        // So both are sent as source from the start. They are rare.
+        // If a node has not cached a script, a command sent as a digest must be resent. These two rare commands must
+        // not arrive late, so send the script's source. A late repair could set a key that was already released. A late
+        // release with a minimum hold could fail to keep the key, because the key has expired.
         switch operation {
         case .verb(.repair), .verb(.release(.lock)): scriptMode = .source
         default: scriptMode = .digest
@@ -54,7 +59,7 @@ package struct Command: Hashable, Sendable {
         self.init(.replaceMarker(text, insteadOf: old), key: [], ownerID: OwnerID(number: 0))
     }
 
-    /// Nil for a command that changes no lock.
+    /// The lock operation of this command; nil for a command that changes no lock.
     package var verb: Verb? { if case .verb(let verb) = operation { verb } else { nil } }
 
     package var isAcquire: Bool { if case .verb(.acquire) = operation { true } else { false } }
@@ -62,7 +67,7 @@ package struct Command: Hashable, Sendable {
     var isRepair: Bool { if case .verb(.repair) = operation { true } else { false } }
     package var isRelease: Bool { if case .verb(.release) = operation { true } else { false } }
 
-    /// Whether it leaves a key behind that must be released.
+    /// Whether the command may set a key, which must later be released.
     package var setsKey: Bool { isAcquire || isRepair }
 }
 
@@ -71,9 +76,11 @@ package struct Command: Hashable, Sendable {
 extension Command {
     /// The key under which a node keeps a resource's fencing counter: `{r}:fencing` for the resource `r`.
     ///
-    /// The braces are a hash tag. A server in cluster mode runs a script only if its keys are in one hash slot, which
-    /// depends on the text between the first `{` and the next `}`. A key that contains `}` gets no braces: either it
-    /// has a hash tag of its own, as `a{b}c`, and the suffix alone keeps the hash slot; or no tag can stand for it.
+    /// In Redis Cluster, a script can only use keys from one hash slot. The braces are a hash tag: only the text
+    /// between them is hashed, so the counter is in the same slot as the lock's key.
+    ///
+    /// No braces are added if the lock's key contains `}`, because a hash tag cannot contain `}`. If that key already
+    /// has a hash tag, like `a{b}c`, the counter is still in the same slot.
     package static func counterKey(of key: [UInt8]) -> [UInt8] {
         let suffix = [UInt8](counterSuffix.utf8)
         let open = UInt8(ascii: "{")
@@ -84,12 +91,14 @@ extension Command {
     /// The suffix of every key that holds a fencing counter.
     package static let counterSuffix = ":fencing"
 
-    /// The key of a node's low-water mark: at least as high as every fencing counter that was deleted on the node.
+    /// The key of a node's low-water mark: a number that is at least as high as every deleted fencing counter. If a
+    /// resource's counter was deleted, the node uses the mark instead.
     ///
-    /// All resources share it, except that a key prefix with a hash tag has a mark of its own.
+    /// All resources share one mark. If the key prefix contains a hash tag, there is a separate mark for that tag.
     package static let lowWaterMarkKey = "redlock:fencing-low-water-mark"
 
-    /// A release as it is sent after this time: what it leaves must not stay for longer because of the delay.
+    /// Returns the command to send after a delay. If the command is a release with a minimum hold, the delay is
+    /// subtracted from the hold, so that the key does not stay longer than intended.
     func delayed(by time: Nanoseconds) -> Command {
         guard case .release(.lock(let milliseconds)) = verb else { return self }
         let left = milliseconds - time.millisecondsRoundedUp

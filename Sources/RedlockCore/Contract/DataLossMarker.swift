@@ -1,36 +1,41 @@
-/// What clients keep on a node about its last loss of data: one small value without an expiry. See ``DataLossTracker`` for the rule.
+/// A small value that clients store on a node to record the node's last loss of data. The marker never expires.
+/// ``DataLossTracker`` explains how it is used.
 ///
-/// It holds facts and no settings, so no client can lengthen the quarantine of another.
+/// The marker contains no settings: each client computes the quarantine from its own settings. So no client can
+/// lengthen the quarantine of another client.
 package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
-    /// What the client that wrote the record found. A later case never has a shorter quarantine.
+    /// The reason why the marker was written. The cases are sorted by the length of the quarantine that they cause,
+    /// shortest first.
     package enum Cause: String, CaseIterable, Comparable, Sendable {
-        /// The node is known to be new, because an operator has said so.
+        /// An operator has declared that the node is new.
         case declaredEmpty = "empty"
-        /// Nothing showed that the node had been used before. It may be new, or may have lost everything.
+        /// The node showed no sign of earlier use. The node may be new, or may have lost all its data.
         case firstUse = "first-use"
         /// The node had been used, and was restarted, replaced or flushed.
         case lostData = "lost-data"
-        /// An operator has overwritten the record, after restoring a backup.
+        /// An operator has overwritten the marker after restoring a backup.
         case restored
 
         package static func < (left: Cause, right: Cause) -> Bool { allCases.prefix { $0 != right }.contains(left) }
     }
 
-    /// The end of the record's key on Redis, after the key prefix.
+    /// The marker's key on Redis, without the key prefix.
     package static let name = "redlock:node"
 
-    /// What a client leaves on a primary that was replaced. It holds for no incarnation.
+    /// The marker that a client writes to an old primary after a failover. Clients always treat this marker as invalid,
+    /// so they quarantine the server if they use it again.
     package static let deposed = DataLossMarker(incarnation: "deposed", id: 0, cause: .lostData)
 
-    /// The ``ServerInfo/incarnation`` for which the record holds.
+    /// The ``ServerInfo/incarnation`` of the server when the marker was written. The marker is stale once the
+    /// incarnation changes.
     package var incarnation: String
-    /// Random, so that a record which was lost and written again differs from the old one.
+    /// A random number, so that a marker that was lost and written again differs from the old marker.
     package var id: UInt64
     package var cause: Cause
-    /// When a client first noticed the loss, as the time since 1970 on the node's clock.
+    /// The time at which a client first noticed the loss, as the time since 1970 on the node's clock.
     package var noticedAt: Nanoseconds
 
-    /// - Parameter incarnation: Nil for a server that does not say who it is.
+    /// - Parameter incarnation: The server's ``ServerInfo/incarnation``; nil if the server does not report one.
     package init(incarnation: String?, id: UInt64, cause: Cause, noticedAt: Nanoseconds = .zero) {
         self.incarnation = incarnation ?? "unknown"
         self.id = id
@@ -43,7 +48,7 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
         "\(incarnation) \(String(id, radix: 16)) \(cause.rawValue) \(noticedAt.millisecondsRoundedUp)"
     }
 
-    /// Reads the ``description``; nil for any other text, such as the `restored` that operators write.
+    /// Parses a ``description``; returns nil for any other text, such as the word `restored` that operators write.
     package init?(_ text: String) {
         let words = text.utf8.split(separator: UInt8(ascii: " ")).map(Substring.init)
         guard words.count == 4, let id = UInt64(words[1], radix: 16), let cause = Cause(rawValue: String(words[2])),

@@ -1,16 +1,16 @@
-/// What one node says about the key of a lock.
+/// The state of a lock's key, as one node reports it.
 package struct KeyReport: Hashable, Sendable {
-    /// Nil if the node does not have the key.
+    /// The key's value; nil if the node does not have the key.
     package var value: StoredValue?
-    /// How long the key lasts; `forever` if it has no expiry, zero if there is no key.
+    /// The time until the key expires; `forever` if the key has no expiry, zero if there is no key.
     package var remaining: Nanoseconds
-    /// The highest fencing token that the node accepted; nil if there is none, or if it may not be read.
+    /// The highest fencing token that the node accepted; nil if there is none, or if the user may not read it.
     package var fencingCounter: Int64?
-    /// The store's revision at which the key was last changed; nil if the store counts none.
+    /// The store's revision at which the key was last changed; nil if the store has no revisions.
     package var revision: Int64?
-    /// The number of readers or holders of permits. The value has at most ``Limits/reportedHolders`` of them.
+    /// The total number of readers or permit holders. ``value`` lists at most ``Limits/reportedHolders`` of them.
     package var holderCount = 0
-    /// The first ``Limits/reportedWaiters`` requests that wait, in their order.
+    /// The first ``Limits/reportedWaiters`` requests in the wait queue, in queue order.
     package var waiters: [WaitQueue.Waiter] = []
 
     package init(
@@ -22,7 +22,8 @@ package struct KeyReport: Hashable, Sendable {
         self.revision = revision
     }
 
-    /// The report on a key with this value. Without its shared holders, a key for several holders counts as a value of another client.
+    /// Creates a report from the key's raw value. For a shared lock or a semaphore, pass the holders in
+    /// `sharedHolders`. Without any holders, such a value is reported as `other`.
     package init(
         stored bytes: some Sequence<UInt8>, sharedHolders: [StoredValue.SharedHolder] = [], remaining: Nanoseconds
     ) {

@@ -1,15 +1,18 @@
-/// What a lock excludes. It travels with the request and with each of its commands.
+/// The kind of a lock, which determines who else can hold the resource at the same time. Each request and each command
+/// has a mode.
 package enum Mode: Hashable, Sendable {
     /// One holder at a time.
     case exclusive
-    /// Any number of holders, but none beside an exclusive one.
+    /// Any number of shared holders, but never together with an exclusive holder.
     case shared
-    /// One holder for each of `count` permits, counted from zero. Which permit a request gets is chosen for each attempt.
+    /// One permit of a semaphore: the permit's zero-based index, and the number of permits. Each permit has one holder,
+    /// and each attempt chooses the permit to ask for.
     case permit(UInt16, of: UInt16)
-    /// One holder at a time of several resources, of all of them or of none. The key is a ``NameList``.
+    /// An exclusive lock on several resources, acquired either all together or not at all. The key is a ``NameList``.
     case several
 
-    /// Whether others can hold the resource beside a holder in this mode. A node then has an entry for each holder, beside the key.
+    /// Whether several clients can hold the resource in this mode at the same time. If so, a node stores an entry for
+    /// each holder in addition to the key.
     package var hasSharedHolders: Bool {
         switch self {
         case .exclusive, .several: false
@@ -17,7 +20,7 @@ package enum Mode: Hashable, Sendable {
         }
     }
 
-    /// For messages.
+    /// The name of the mode, for use in messages.
     package var name: String {
         switch self {
         case .exclusive: "an exclusive lock"
@@ -28,9 +31,10 @@ package enum Mode: Hashable, Sendable {
     }
 }
 
-/// A mode as a node keeps it: what a request in a wait queue waits for, and what shared holders hold.
+/// A simplified ``Mode``, which a node stores for its waiters and for the shared holders of a key.
 ///
-/// Readers pass readers, and requests for permits pass each other while there are enough.
+/// The mode affects the order in the wait queue. A reader may overtake other readers. A request for a permit may
+/// overtake other requests for permits, if enough permits are free.
 package enum Want: Hashable, Sendable, CustomStringConvertible {
     case whole
     case share
@@ -44,12 +48,12 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Reads the ``description``.
+    /// Parses a ``description``.
     package init(_ word: some StringProtocol) {
         self = UInt16(word).map { .permit(of: $0) } ?? (word == "r" ? .share : .whole)
     }
 
-    /// The word for it in a wait queue.
+    /// The text that represents this mode in a wait queue entry.
     package var description: String {
         switch self {
         case .whole: "x"
@@ -58,7 +62,7 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// A mode whose release frees it.
+    /// The ``Mode`` to use in a command that releases a holder of this kind.
     package var mode: Mode {
         switch self {
         case .whole: .exclusive
@@ -67,7 +71,8 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Whether both can be held at the same time. Each permit is a lock of its own, so the number of permits may differ.
+    /// Whether locks in these two modes can be held at the same time. For two permits, the sizes of their semaphores
+    /// are not compared, because each permit is a separate lock.
     package func canShare(with other: Want) -> Bool {
         switch (self, other) {
         case (.share, .share), (.permit, .permit): true
@@ -75,6 +80,6 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Nil unless it is a permit.
+    /// The semaphore's number of permits; nil for the other modes.
     package var permits: Int? { if case .permit(let count) = self { Int(count) } else { nil } }
 }

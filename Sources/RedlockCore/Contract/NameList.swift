@@ -1,16 +1,18 @@
-// Several resources that are locked together: all of them or none, with one owner ID and one vote of each node.
+// A multi-resource lock acquires all of its resources or none, with one owner ID and one vote per node.
 //
-// The key of such a request has all of the names, so the request takes the way of every other one. It has a contention of
-// its own. Requests of this process for one of the names do not queue behind it: they contend with it on the nodes.
+// All the resource names are encoded in one key, so the engine can handle the request like any other. Each key has its
+// own local queue. So a request for `a` and a request for `[a, b]` compete on the nodes, even if both come from the
+// same process.
 
-/// Names of resources as one key: each name with its length before it, in two bytes.
+/// Encodes several resource names as one key. Each name is preceded by its length in two bytes.
 package enum NameList {
-    /// - Parameter names: 1 to ``Limits/names`` different names, sorted, so that requests for the same names have the same key.
+    /// - Parameter names: 1 to ``Limits/names`` different names, sorted, so that requests for the same names have the
+    ///   same key.
     package static func joined(_ names: [[UInt8]]) -> [UInt8] {
         names.flatMap { [UInt8(truncatingIfNeeded: $0.count >> 8), UInt8($0.count & 0xff)] + $0 }
     }
 
-    /// The names of a key that ``joined(_:)`` made.
+    /// Decodes the resource names from a key that ``joined(_:)`` created.
     package static func names(in key: [UInt8]) -> [[UInt8]] {
         var names: [[UInt8]] = []
         var position = 0
@@ -25,11 +27,11 @@ package enum NameList {
 }
 
 extension Limits {
-    /// The most resources of one request.
+    /// The maximum number of resources in one request.
     package static let names = 32
 }
 
 extension Command {
-    /// The names of the resources that it is for: one, or several.
+    /// The names of the resources to which the command applies: one name, or several for a multi-resource lock.
     package var names: [[UInt8]] { mode == .several ? NameList.names(in: key) : [key] }
 }

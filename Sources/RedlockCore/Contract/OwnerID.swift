@@ -1,7 +1,7 @@
-/// The random value that shows whose lock a key is: 20 bytes, fresh for every attempt.
+/// The random value that identifies the owner of a key: 20 bytes, new for every attempt.
 ///
-/// The length is that of the Redis documentation ("Distributed locks with Redis", the section on the single instance).
-/// On the wire it is 40 hexadecimal digits, so that a person can read it in redis-cli.
+/// The length follows the Redis documentation ("Distributed locks with Redis", the section on the single instance). On
+/// the wire the ID is 40 hexadecimal digits, so that a person can read it in redis-cli.
 package struct OwnerID: Hashable, Sendable {
     private let high: UInt64
     private let middle: UInt64
@@ -13,14 +13,14 @@ package struct OwnerID: Hashable, Sendable {
         low = UInt32(truncatingIfNeeded: generator.next())
     }
 
-    /// An owner ID made from a number, for tests.
+    /// Creates an owner ID from a number, for tests and placeholders.
     package init(number: UInt64) {
         high = 0
         middle = number
         low = 0
     }
 
-    /// Reads the 40 lower-case hexadecimal digits; nil for anything else.
+    /// Parses 40 lower-case hexadecimal digits; returns nil for any other text.
     package init?(_ text: some Collection<UInt8>) {
         guard text.count == Self.digits else { return nil }
         var words: (UInt64, UInt64, UInt64) = (0, 0, 0)
@@ -40,9 +40,9 @@ package struct OwnerID: Hashable, Sendable {
 
     package static let digits = 40
 
-    /// Stands for the owner of a key that has no owner ID: readers, or a reservation.
+    /// The placeholder owner of a key that contains no owner ID: a key held by readers, or reserved for a waiter.
     package static let anonymous = OwnerID(number: 0)
-    /// Stands for the owner of a key that another program has set.
+    /// The placeholder owner of a key that another program has set.
     package static let foreign = OwnerID(number: .max)
 
     /// Appends the 40 lower-case hexadecimal digits.
@@ -54,7 +54,8 @@ package struct OwnerID: Hashable, Sendable {
         }
     }
 
-    /// Passes the 40 lower-case hexadecimal digits, eight at a time. The first digit is in the highest byte.
+    /// Calls `body` with the 40 lower-case hexadecimal digits, eight at a time. The first digit of each group is in the
+    /// highest byte.
     package func forEachEightDigits(_ body: (UInt64) -> Void) {
         body(Self.digits(of: UInt32(truncatingIfNeeded: high >> 32)))
         body(Self.digits(of: UInt32(truncatingIfNeeded: high)))
@@ -63,20 +64,22 @@ package struct OwnerID: Hashable, Sendable {
         body(Self.digits(of: low))
     }
 
-    /// All eight digits at once, one byte each. Converting them one by one costs 5 % of an acquire and release.
+    /// Converts 32 bits to eight ASCII hexadecimal digits, all at once. Converting one digit at a time would cost 5 %
+    /// of the time that it takes to acquire and release a lock.
     private static func digits(of word: UInt32) -> UInt64 {
         var nibbles = UInt64(word)
         nibbles = (nibbles | nibbles << 16) & 0x0000_ffff_0000_ffff
         nibbles = (nibbles | nibbles << 8) & 0x00ff_00ff_00ff_00ff
         nibbles = (nibbles | nibbles << 4) & 0x0f0f_0f0f_0f0f_0f0f
-        // 1 in each byte above 9: adding 6 carries into the upper half of the byte.
+        // Find the digits that need a letter (10 to 15): their bytes become 1, and the other bytes 0. This works
+        // because adding 6 to such a digit gives at least 16, which sets bit 4.
         let letters = ((nibbles + 0x0606_0606_0606_0606) >> 4) & 0x0101_0101_0101_0101
         return nibbles + 0x3030_3030_3030_3030 + letters * UInt64(0x61 - 0x3a)
     }
 }
 
 extension OwnerID: CustomStringConvertible {
-    /// The 40 digits.
+    /// The ID as 40 hexadecimal digits.
     package var description: String {
         var bytes: [UInt8] = []
         write(to: &bytes)

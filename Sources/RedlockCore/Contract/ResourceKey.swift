@@ -1,10 +1,11 @@
-/// The name of a resource, as a key for look-ups; or a ``NameList`` of several.
+/// A resource name, or a ``NameList`` of several names, for use as a dictionary key.
 package struct ResourceKey: Hashable, Sendable {
     package let bytes: [UInt8]
-    /// The hash of the bytes, computed once because there may be many bytes. The lowest bit says whether they are a list.
+    /// The hash of the bytes, cached because a name can be long. The lowest bit is set if the bytes are a ``NameList``.
     private let digest: Int
 
-    /// Hashes eight bytes at a time. An array hashes them one by one.
+    /// Creates a key, and computes its hash. For speed, the bytes are hashed eight at a time; `Array` would hash each
+    /// byte separately.
     package init(bytes: [UInt8], isList: Bool = false) {
         self.bytes = bytes
         var hasher = Hasher()
@@ -18,10 +19,10 @@ package struct ResourceKey: Hashable, Sendable {
         digest = hasher.finalize() & ~1 | (isList ? 1 : 0)
     }
 
-    /// A part of the hash. Different keys may have the same.
+    /// 32 bits of the hash. Different keys may have the same value.
     var shortDigest: Int32 { Int32(truncatingIfNeeded: digest >> 1) }
     var isList: Bool { digest & 1 == 1 }
-    /// The names of the list, or the one name.
+    /// The individual resources of a ``NameList``; for a single resource, only this key.
     var names: [ResourceKey] { isList ? NameList.names(in: bytes).map { ResourceKey(bytes: $0) } : [self] }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(digest) }

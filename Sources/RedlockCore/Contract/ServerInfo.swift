@@ -1,30 +1,36 @@
-/// What a server says about itself in the handshake of a connection, and in each later probe. The core decides what follows
-/// from it. A fact that the server does not report, or reports in a form that makes no sense, is nil.
+/// The information that a server reports about itself in the handshake of a connection, and in each later probe. The
+/// engine, not the transport, interprets this information. A property is nil if the server does not report it, or
+/// reports a malformed value.
 package struct ServerInfo: Hashable, Sendable {
-    /// Two addresses that lead to the same name have one vote between them.
+    /// The server's identity. Nodes whose servers report the same name share a single vote.
     package var name: String?
-    /// A word that changes whenever the server may have lost writes: for Redis at a restart and at a promotion.
+    /// An identifier that changes whenever the server may have lost writes. On Redis it changes at a restart and at a
+    /// promotion.
     package var incarnation: String?
-    /// For how long the server's process has been running, to within 1 s.
+    /// The time since the server's process started, accurate to 1 s.
     package var uptime: Nanoseconds?
-    /// Nil if the server does not show its replicas to this user.
+    /// The server's replicas; nil if this user may not list them.
     package var replicas: Replicas?
-    /// Whether Sentinels may be replacing the server by a replica that it does not list.
+    /// Whether the Sentinels may be promoting a replica to replace this server. This can happen without the server
+    /// noticing, because the Sentinels may know replicas that are missing from ``replicas``.
     package var mayBeReplaced = false
     package var isReplica: Bool
-    /// The server's wall clock, as the time since 1970. Nil if it or the record may not be read.
+    /// The server's wall clock, as the time since 1970. Nil if the user lacks the permission to read either the clock
+    /// or the data-loss marker.
     package var clock: Nanoseconds?
     /// The text of the ``DataLossMarker``; nil if there is none.
     package var marker: String?
-    /// How much of the dial had passed when the server's address was known. The connection confirms the server from then on.
+    /// The duration of the address lookup for this connection. The ``PrimaryCheck`` treats the server as confirmed at
+    /// the end of the lookup: the start of the dial plus this duration.
     package var lookupTime = Nanoseconds.zero
-    /// What the server does not show, and why. For people.
+    /// A human-readable description of the information that the server did not provide, with the reason.
     package var hidden: String?
-    /// The permission that the user lacks to read the incarnation, such as `+info`.
+    /// The permission, such as `+info`, that the user needs in order to read the ``incarnation``; nil if none is
+    /// missing.
     package var missingPermission: String?
     /// The policy by which the server evicts keys when its memory is full; nil if it evicts none.
     package var evictionPolicy: String?
-    /// For `redlock doctor`. Nothing is decided by them.
+    /// Remarks for `redlock doctor` to display. No decision depends on them.
     package var remarks: [Remark] = []
 
     package init(
@@ -38,16 +44,19 @@ package struct ServerInfo: Hashable, Sendable {
         self.marker = marker
     }
 
-    /// The record, if it is valid and holds for this incarnation. If the incarnation is unknown, any valid record holds.
+    /// The stored data-loss marker; nil if the marker is missing or invalid. If the server reports an ``incarnation``,
+    /// a marker from another incarnation also gives nil.
     package var ownMarker: DataLossMarker? {
         guard let text = marker, let stored = DataLossMarker(text), stored != .deposed else { return nil }
         return incarnation == nil || incarnation == stored.incarnation ? stored : nil
     }
 
-    /// The replicas that a server lists. One that is still receiving its first copy is left out: it has nothing to be promoted with.
+    /// The numbers of replicas that a server lists. A replica that is still in its initial sync is left out, because it
+    /// has no data and so cannot be promoted.
     package struct Replicas: Hashable, Sendable {
         package let listed: Int
-        /// How many of them follow without lag. A SQL server shows no lag, so all of its replicas count.
+        /// The number of listed replicas that keep up with the primary. SQL servers do not report replica lag, so all
+        /// their listed replicas are counted.
         package let following: Int
 
         package init(following: Int, lagging: Int = 0) {
@@ -56,12 +65,12 @@ package struct ServerInfo: Hashable, Sendable {
         }
     }
 
-    /// Something that an operator should know about a server, as text.
+    /// A human-readable finding about a server, for operators.
     package struct Remark: Hashable, Sendable {
         package var seen: String
         package var risk: String
         package var change: String
-        /// Whether the server grants no locks because of it.
+        /// Whether this finding prevents the server from granting locks.
         package var costsVote: Bool
 
         package init(seen: String, risk: String, change: String, costsVote: Bool = false) {
@@ -76,14 +85,14 @@ package struct ServerInfo: Hashable, Sendable {
 /// The result of asking a server for its ``ServerInfo``.
 package enum Handshake: Hashable, Sendable {
     case server(ServerInfo)
-    /// The server gives no locks, and why.
+    /// The server cannot be used for locks. The text gives the reason.
     case unfit(String)
 
     static let replica = "the server is a replica; only the primary accepts writes"
 
-    /// The facts of a server on which locks can be acquired, or the reason why none can.
+    /// The server info if locks can be acquired on the server; otherwise the reason why they cannot.
     ///
-    /// A replica that accepts writes loses them when it is next synchronised.
+    /// Even a writable replica is rejected, because it loses its writes when it is next synchronised.
     package var primary: Result<ServerInfo, NodeError> {
         switch self {
         case .server(let info): info.isReplica ? .failure(NodeError(.replica, Self.replica)) : .success(info)

@@ -1,16 +1,19 @@
-/// What a node keeps under the key of a lock.
+/// The value that a node stores under the key of a lock.
 ///
-/// An exclusive lock of this library is `OWNER` or `OWNER LABEL`: 40 hexadecimal digits, and the name of its holder in at
-/// most ``Limits/labelBytes`` bytes of printable ASCII. Anybody may have written the value: a longer label is cut, and
-/// must be escaped before people see it.
+/// For an exclusive lock, the value is `OWNER` or `OWNER LABEL`. `OWNER` is the owner ID in 40 hexadecimal digits.
+/// `LABEL` is the holder's name, in at most ``Limits/labelBytes`` bytes of printable ASCII.
+///
+/// A label that is read from a node cannot be trusted, because any program may have written it. It is truncated if it
+/// is too long, and must be escaped before it is displayed.
 package enum StoredValue: Hashable, Sendable {
-    /// The label is empty if the holder does not name itself.
+    /// An exclusive lock. The label is empty if the holder has not set one.
     case lock(OwnerID, label: String)
-    /// Readers, or holders of permits. The key only names the kind; the holders are stored separately.
+    /// A lock held by readers or by permit holders. The key's value contains only the mode; the holders are stored
+    /// separately.
     case sharedHolders(Want, [SharedHolder])
-    /// Nobody holds the lock. The node keeps it for the head of its wait queue.
+    /// Nobody holds the lock, but the node reserves it for the first waiter in the wait queue.
     case reserved
-    /// The value of another client.
+    /// A value in none of the formats above, such as one that another program has written.
     case other([UInt8])
 
     /// A reader, or the holder of a permit.
@@ -24,11 +27,12 @@ package enum StoredValue: Hashable, Sendable {
         }
     }
 
-    /// The value while readers hold the resource.
+    /// The key's value while readers hold the resource.
     package static let readers = "redlock:readers"
-    /// The number of permits follows.
+    /// The prefix of a semaphore's value. The number of permits follows.
     package static let permitsPrefix = "redlock:permits "
-    /// The order of the head follows.
+    /// The prefix of the key's value while the lock is reserved for a waiter. That waiter's ``WaitQueue/Order``
+    /// follows.
     package static let reservedPrefix = "redlock:reserved "
 
     package init(_ bytes: [UInt8]) {
@@ -54,7 +58,7 @@ package enum StoredValue: Hashable, Sendable {
         return (ownerID, cut(label.dropFirst()))
     }
 
-    /// The text of a label or of another client's value, cut to the length of a label.
+    /// Decodes a label or another program's value as text, truncated to the maximum length of a label.
     package static func cut(_ bytes: some Collection<UInt8>) -> String {
         String(decoding: bytes.prefix(Limits.labelBytes), as: UTF8.self) + (bytes.count > Limits.labelBytes ? "…" : "")
     }
@@ -66,7 +70,7 @@ package enum StoredValue: Hashable, Sendable {
         return (1...Limits.permits).contains(count) ? count : nil
     }
 
-    /// Whose key it is, one value for each holder.
+    /// The holders of the key, as one value for each holder.
     package var holders: [StoredValue] {
         switch self {
         case .sharedHolders(_, let sharedHolders): sharedHolders.map { .lock($0.ownerID, label: $0.label) }
@@ -75,7 +79,8 @@ package enum StoredValue: Hashable, Sendable {
         }
     }
 
-    /// The owner ID and the label of one holder; nil for shared holders, a reservation, and the value of another client.
+    /// The owner ID and the label of an exclusive lock; nil for shared holders, a reservation, or another program's
+    /// value.
     package var owner: (ownerID: OwnerID, label: String)? {
         switch self {
         case .lock(let ownerID, let label): (ownerID, label)

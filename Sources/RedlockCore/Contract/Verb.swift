@@ -1,47 +1,52 @@
-/// The five things that a lock asks of a node. Each is atomic on the node, and each may be answered with `failed`.
+/// The five lock operations of a node. Each operation is atomic on the node, and may be answered with `failed`.
 package enum Verb: Hashable, Sendable {
     /// Set the key if it is free. Answers: `granted`, `refused`, and with a fencing token `tooLow`.
     case acquire(milliseconds: Int64, Acquisition = .plain)
-    /// If the key holds our owner ID, raise its expiry to the TTL. Never lower it, and never set the key. Answers: `granted`,
-    /// `refused`, `missing`.
-    case extend(milliseconds: Int64)
-    /// If the key is missing, set it, and answer `repaired`. Otherwise like `extend`, with the answers `granted` and `refused`.
-    case repair(milliseconds: Int64)
-    /// If the key holds our owner ID, accept the fencing token if it is above the node's counter. Answers: `granted`, `tooLow`,
-    /// `refused`, `missing`.
-    case raise(to: Int64)
-    /// If the key holds our owner ID, delete it, or replace it by the kept key. Answers: `released`, `missing`; with a kept key
+    /// If the key holds our owner ID, raise its expiry to the TTL. Never lower it, and never set the key. Answers:
     /// `granted`, `refused`, `missing`.
+    case extend(milliseconds: Int64)
+    /// If the key is missing, set it, and answer `repaired`. Otherwise behave like `extend`, and answer `granted` or
+    /// `refused`.
+    case repair(milliseconds: Int64)
+    /// Raise the node's fencing counter to this token. The key must hold our owner ID, and the token must be above the
+    /// counter. Answers: `granted`, `tooLow`, `refused`, `missing`.
+    case raise(to: Int64)
+    /// Release the key, if it holds our owner ID.
+    ///
+    /// - Normally the key is deleted. Answers: `released`, `missing`.
+    /// - With `keeping`, the key stays for the given time. Answers: `granted`, `refused`, `missing`.
     case release(keeping: KeptKey = .nothing)
 
-    /// What a node does beside setting the key.
+    /// The variants of an acquire, which differ in what the node does in addition to setting the key.
     package enum Acquisition: Hashable, Sendable {
-        /// Nothing: `SET key ownerID NX PX ttl`. Only for exclusive locks.
+        /// The node only runs `SET key ownerID NX PX ttl`. This variant is only for exclusive locks.
         case plain
-        /// It respects the ``WaitQueue``, and a refusal says who has the key and for how long.
+        /// The node grants the lock in the order of its ``WaitQueue``. If it refuses, it reports the key's owner and
+        /// remaining time.
         case contended
-        /// The same. With a grant it accepts this fencing token, if that is higher than its counter.
+        /// Like `contended`, but also proposes a fencing token. A node that sets the key accepts the token only if it
+        /// is above the node's fencing counter.
         case fenced(proposedToken: Int64)
 
         package var proposedToken: Int64? { if case .fenced(let token) = self { token } else { nil } }
     }
 }
 
-/// What a release leaves on a node instead of the lock. It keeps other clients out for a time.
+/// The key, if any, that a release leaves on the node. Other clients cannot acquire the lock until this key expires.
 package enum KeptKey: Hashable, Sendable {
     case nothing
-    /// The lock itself, for the rest of a minimum hold.
+    /// The lock's key stays for the rest of the minimum hold time.
     case lock(milliseconds: Int64)
 }
 
-/// What is asked about a node or a key. It changes nothing, and gets the ``Answer`` of the same name.
+/// A read-only query about a node or a key. The node replies with the ``Answer`` case of the same name.
 package enum Question: Hashable, Sendable {
     /// The node's wall clock.
     case clock
-    /// The ``ServerInfo`` of the handshake. To ask for them again on an open connection is a probe.
+    /// The ``ServerInfo``, as in the handshake. Repeating this query on an open connection is called a *probe*.
     case identity
     /// The holders of the key, its expiry, its fencing counter and its waiters.
     case key
-    /// The ``VersionedValue`` under the key, and its expiry. Its answer is `key` too.
+    /// The ``VersionedValue`` under the key, and its expiry. The node replies with ``Answer/key(_:)``.
     case value
 }

@@ -1,10 +1,11 @@
-/// A short text that nodes keep beside the locks. A node replaces it only by a higher version, so a late write undoes nothing.
+/// A short text with a version, which nodes store in addition to the locks. A node replaces the value only with a
+/// higher version, so a delayed write cannot overwrite a newer value.
 package struct VersionedValue: Hashable, Sendable {
     private static let digits = 15
 
-    /// From 1 to less than 10^15, which the numbers of Lua hold exactly.
+    /// The version: at least 1 and below 10^15, so that Lua's numbers represent it exactly.
     package let version: Int64
-    /// Printable ASCII, at most ``Limits/valueBytes``.
+    /// The text: printable ASCII, at most ``Limits/valueBytes`` bytes.
     package let text: String
 
     package init(version: Int64, text: String) {
@@ -12,7 +13,7 @@ package struct VersionedValue: Hashable, Sendable {
         self.text = text
     }
 
-    /// Reads the ``stored`` form from the answer to ``Question/value``; nil if the key holds anything else.
+    /// Parses the ``stored`` form from the answer to ``Question/value``; returns nil if the key holds anything else.
     package init?(_ value: StoredValue) {
         guard case .other(let bytes) = value,
             let version = Int64(String(decoding: bytes.prefix(Self.digits), as: UTF8.self))

@@ -1,29 +1,31 @@
-/// The requests of all processes that wait for a name, as one node knows them.
+/// The queue of requests that wait for one resource. Each node stores such a queue, for the requests of all processes.
 ///
-/// If waiters raced for a released lock, they would split the votes, and a distant one would starve. The rule: *each node keeps the
-/// waiters in an order that they bring along, grants only to the head, and notifies it when the name is free.* A waiter renews its
-/// entry with each attempt, so one that does not come is dropped. A queue can only refuse: losing it costs order, and never safety.
+/// If waiters raced for a released lock, they would split the votes, and a distant waiter would starve. The rule: *each
+/// request has a sort key (``Order``). A node grants only to the first waiter (the head), and notifies that waiter when
+/// the resource is free.* A waiter renews its entry with each attempt; if it stops retrying, the entry expires. A queue
+/// can only cause refusals, so losing a queue affects fairness, but never safety.
 ///
-/// A request for several names waits in the queue of only one name that it cannot have, so it never blocks the others.
+/// A request for several resources joins the queue of just one unavailable resource. So the request does not block the
+/// other resources while it waits.
 package enum WaitQueue {
-    /// The place of a request among all waiters, which is the same on every node. The lower order goes first.
+    /// The sort key of a request in the wait queues, which is the same on every node. A lower order is served first.
     package struct Order: Hashable, Comparable, Sendable, CustomStringConvertible {
         /// 52 bits of time in microseconds, and 12 random bits.
         private let bits: UInt64
 
-        /// Behind every waiter. It is the order of a request without an entry.
+        /// The order that sorts behind every waiter. A request without a queue entry has this order.
         package static let last = Order(bits: .max)
 
         private init(bits: UInt64) { self.bits = bits }
 
         /// - Parameters:
-        ///   - arrival: When the request was made, by the nodes' clocks: the time since 1970.
-        ///   - random: Decides between requests of the same microsecond.
+        ///   - arrival: The time at which the request was made, as the time since 1970 on the nodes' clocks.
+        ///   - random: A tie-breaker for requests that were made in the same microsecond.
         package init(arrival: Nanoseconds, random: UInt64 = 0) {
             bits = UInt64(min(max(arrival.count / 1_000, 0), 1 << 52 - 2)) << 12 | random & 0xfff
         }
 
-        /// Reads the ``description``; nil for anything else.
+        /// Parses a ``description``; returns nil for any other text.
         package init?(_ digits: some StringProtocol) {
             guard digits.utf8.count == 16, let bits = UInt64(digits, radix: 16) else { return nil }
             self.bits = bits
@@ -31,7 +33,7 @@ package enum WaitQueue {
 
         package var arrival: Nanoseconds { .microseconds(Int64(bits >> 12)) }
 
-        /// 16 hexadecimal digits, which sort like the orders.
+        /// The order as 16 hexadecimal digits. Sorting these strings gives the same result as sorting the orders.
         package var description: String {
             let digits = String(bits, radix: 16)
             return String(repeating: "0", count: 16 - digits.utf8.count) + digits
@@ -40,10 +42,11 @@ package enum WaitQueue {
         package static func < (one: Order, other: Order) -> Bool { one.bits < other.bits }
     }
 
-    /// What a command says about its request.
+    /// A request's wait queue entry, as sent with an acquire or a release.
     package struct Entry: Hashable, Sendable {
         package var order: Order
-        /// For how long the node keeps the request in the queue, if it refuses it or deletes its key. With zero it leaves.
+        /// The TTL of the entry; zero removes the request from the wait queue. The node stores the entry with this TTL
+        /// when it refuses an acquire, or when a release deletes the request's key.
         package var milliseconds: Int32
 
         package init(order: Order = .last, milliseconds: Int32 = 0) {
@@ -51,7 +54,7 @@ package enum WaitQueue {
             self.milliseconds = milliseconds
         }
 
-        /// Whether the request may have a place in the queue, and gives it up.
+        /// Whether sending this entry makes the node remove the request from the wait queue, if the request is there.
         var leavesQueue: Bool { order != .last && milliseconds == 0 }
     }
 

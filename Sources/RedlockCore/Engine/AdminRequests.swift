@@ -1,38 +1,42 @@
-/// Commands to all nodes that belong to no lock request: who holds a lock, changes of keys by their owner IDs, and values.
+/// An administrative request: commands that are sent to all nodes, and are not part of any lock session. Examples are
+/// reading a lock's holder, changing a key by its owner ID, and reading or writing a ``VersionedValue``.
 package struct AdminRequest: Sendable {
     package let commands: [Command]
-    /// Whether it is answered as soon as a quorum has carried out all commands, so that a slow minority does not delay it.
+    /// Whether the request completes as soon as a quorum has carried out all commands, so that a slow minority causes
+    /// no delay.
     package var endsAtQuorum = false
-    /// Whether it waits for a late quorum beyond the patience, for as long as the connections last.
+    /// Whether to ignore the late-reply timeout. If so, the request waits for a quorum for as long as the connections
+    /// stay open.
     package var waitsForLateReplies = false
-    /// When it is answered at the latest, with the answers that have come by then.
+    /// The deadline of the request. At this instant, the request completes with the answers received so far.
     package var latestEnd = Instant.distantFuture
     /// The nodes to ask; nil for all.
     package var nodes: NodeSet?
 
     package static func send(_ commands: [Command]) -> AdminRequest { AdminRequest(commands: commands) }
 
-    /// Asks ``Question/key`` about each key.
+    /// Returns a request that sends ``Question/key`` for each key.
     package static func read(_ keys: [[UInt8]]) -> AdminRequest { .send(keys.map { Command(asking: .key, key: $0) }) }
 
-    /// A write that changes nothing, because no node has this record. It fails where writes are refused.
+    /// A test of whether the nodes accept writes. The command replaces the data-loss marker only if its text is
+    /// `trial`. No node has such a marker, so nothing changes.
     package static let trialWrite = AdminRequest.send([Command(marker: "trial", insteadOf: "trial")])
 
-    /// Deletes the key where it holds this owner ID.
+    /// Returns a request that deletes the key on every node where the key has this owner ID.
     package static func release(key: [UInt8], ownerID: OwnerID) -> AdminRequest {
         var command = Command(.verb(.release()), key: key, ownerID: ownerID)
         command.isForeign = true
         return .send([command])
     }
 
-    /// What one node answered.
+    /// One node's answers to the commands of an admin request.
     package struct Answers: Sendable {
         package fileprivate(set) var all: [Answer] = []
-        /// Why answers are missing; nil if all are there.
+        /// The reason why some answers are missing; nil if all were received.
         package fileprivate(set) var failure: Vote.Failure?
-        /// When the last answer came.
+        /// The instant at which the last answer was received.
         package fileprivate(set) var at: Instant
-        /// How many answers have neither come nor failed.
+        /// The number of commands that are still pending: neither answered nor failed.
         fileprivate var missing: Int
 
         /// Whether the node has answered all commands, and none with an error.
@@ -40,9 +44,10 @@ package struct AdminRequest: Sendable {
     }
 }
 
-/// The admin requests that wait for answers. There are few at a time.
+/// The pending admin requests. There are only a few at a time.
 ///
-/// A request waits for late nodes until the patience ends, but only for one more node timeout once a quorum has answered.
+/// A request waits for slow nodes until the late-reply timeout expires. Once a quorum has answered, the request waits
+/// for at most one more node timeout.
 struct AdminRequests: Sendable {
     private struct Open {
         let id: AdminRequestID
@@ -106,7 +111,7 @@ struct AdminRequests: Sendable {
         }
     }
 
-    /// Counts an answer, or the failed vote in its place, and answers the caller after the last one.
+    /// Records a node's answer or failure. Once the admin request is complete, passes all answers to the caller.
     mutating func record(_ vote: Vote, answer: Answer?, from node: Int, id: AdminRequestID, into batch: inout Batch) {
         guard let index = open.firstIndex(where: { $0.id == id }) else { return }
         open[index].record(vote, answer: answer, from: node, at: batch.context)

@@ -1,15 +1,17 @@
-/// Inputs that are handled together: their moment, and the directives that result. Every part of the engine is handed it.
+/// The state of one call of `Engine.handle`: the current time, and the directives that the inputs have produced. The
+/// batch is passed to every part of the engine.
 struct Batch: ~Copyable {
     var context: Context
-    /// Whether anybody wants the ordinary steps of locks.
+    /// Whether to report routine events, such as attempts, votes and releases.
     var reportsSteps = false
     var isShuttingDown = false
-    /// Swapped in for the batch.
+    /// The driver's array of directives, borrowed for one call of `Engine.handle`.
     var directives: [Directive] = []
-    /// Parts of broadcasts that are over. They leave in one directive at the end.
+    /// The broadcast commands that were answered, failed or timed out during this batch, with one element per node. At
+    /// the end of the batch, the driver receives them all in one directive.
     var finishedParts: [BroadcastPart] = []
 
-    /// What the requests have yet to learn from the nodes. Empty between inputs.
+    /// The node events that have not been delivered to the sessions yet. The queue is empty between inputs.
     var nodeEvents = Deque<(node: Int, Nodes.Event)>()
     var hasAvailabilityChanged = false
 
@@ -22,7 +24,8 @@ struct Batch: ~Copyable {
 
     mutating func report(_ report: Report) { directives.append(.report(report)) }
 
-    /// Reports something that happens to every lock. Those reports cost time, so they are made only on request.
+    /// Reports a routine event, such as an attempt or a vote. These reports cost time, so they are created only if
+    /// ``reportsSteps`` is set.
     mutating func reportStep(_ step: @autoclosure () -> Report) {
         if reportsSteps { report(step()) }
     }
@@ -31,7 +34,8 @@ struct Batch: ~Copyable {
         if let broadcast { finishedParts.append(BroadcastPart(broadcast: broadcast, node: node)) }
     }
 
-    /// Appends the directive for the finished parts, and gives their array away.
+    /// Appends a directive that passes ``finishedParts`` to the driver. Returns that array, so that its storage can be
+    /// reused.
     mutating func flushParts() -> [BroadcastPart] {
         if !finishedParts.isEmpty { directives.append(.endParts(finishedParts)) }
         defer { finishedParts = [] }

@@ -1,4 +1,5 @@
-/// What a request can do to the world during one batch: send commands to the nodes, answer its caller, and report to observers.
+/// The side effects that a session can have during one batch: sending commands to the nodes, answering its caller, and
+/// reporting to observers.
 struct Effects: ~Copyable {
     var nodes: Nodes
     var batch: Batch

@@ -1,4 +1,5 @@
-/// Something that must hold after every batch. Most of them say that two parts of the engine agree.
+/// A condition that must hold after every batch of inputs. Most invariants require two parts of the engine to be
+/// consistent.
 package enum Invariant: String, CaseIterable, Sendable {
     case events = "all node events are routed"
     case turns = "all turns are taken"
@@ -15,18 +16,19 @@ package enum Invariant: String, CaseIterable, Sendable {
     case subscriptions = "every subscription has a connection"
 }
 
-/// What all contentions have, counted again.
+/// Totals over all local queues, recomputed from scratch to check the invariants.
 struct Census {
-    /// Requests that are a head or queued.
+    /// The number of sessions in the local queues, including the first session (the head) of each queue.
     var contenders = 0
     var queuesWithoutHead = 0
     var subscribed = NodeSet()
 }
 
 extension Engine {
-    /// Returns the first invariant that does not hold; nil if all do.
+    /// Returns the first invariant that is violated; nil if all hold.
     ///
-    /// It reads every request. Script tests and the simulator call it after every batch, and the library does not.
+    /// The check visits every session. Scripted tests and the simulator run it after every batch; the library never
+    /// does.
     package func check() -> Invariant? {
         guard nodeEvents.isEmpty else { return .events }
         let localQueues = sessions.localQueues
@@ -36,7 +38,9 @@ extension Engine {
         guard census.queuesWithoutHead == 0 else { return .head }
         guard nodes.wantsSubscriptions == localQueues.isListening else { return .demand }
         guard census.subscribed.allSatisfy({ nodes.isListening($0) }) else { return .subscriptions }
-        // Time alone can only take capacity away.
+        // The backlog must be empty unless the nodes had no capacity for more commands during the last batch. The time
+        // of that batch is not known here, so use the distant future instead. Capacity only shrinks as time passes, so
+        // nodes that were full during the batch are still full then.
         let later = Context(now: .distantFuture, policy: policy)
         guard sessions.backlog.isEmpty || !nodes.hasCapacity(at: later, waitsForStalled: true) else { return .capacity }
         return checkSessions(against: census)
@@ -62,7 +66,8 @@ extension Engine {
 }
 
 extension LockSession {
-    /// A shared holder has left its contention, so that the next request can ask.
+    /// Whether the session should be in the local queue of its resource. Readers and permit holders leave the queue as
+    /// soon as they have the lock, so that the next request can start.
     fileprivate var isContender: Bool {
         adoption == nil && (machine.isUndecided || machine.isHeld && !request.mode.hasSharedHolders)
     }

@@ -1,9 +1,11 @@
-/// The decisions of Redlock for one process, about lock requests, nodes and all that passes between them.
+/// The state machine that makes all of Redlock's decisions for one process, about lock requests and about nodes.
 ///
-/// It takes inputs with the time, and gives out directives; it has no other effects. The production driver and the
-/// simulator carry the directives out. With the same inputs, times and random numbers, both get the same decisions.
+/// The engine receives inputs with the current time, and returns directives; it has no other effects. The production
+/// driver and the simulator carry the directives out. With the same inputs, times and random numbers, both get the same
+/// decisions.
 ///
-/// Algorithm/Overview.swift explains the lock. This type routes inputs between ``Nodes`` and ``Sessions``, and orders the shutdown.
+/// Algorithm/Overview.swift explains the lock. This type routes inputs between ``Nodes`` and ``Sessions``, and
+/// coordinates the shutdown.
 package struct Engine: Sendable {
     let policy: Policy
     var nodes: Nodes
@@ -12,16 +14,17 @@ package struct Engine: Sendable {
     private var pauses = ProcessPauses()
     private var clocks = ClientClocks()
     private var shutdown = Shutdown.notRequested
-    /// The finished parts of the last batch, kept for their capacity.
+    /// The previous batch's array of finished parts, kept so that its storage can be reused.
     private var spareParts: [BroadcastPart] = []
-    /// Empty between batches, and kept for its capacity.
+    /// The queue of node events. It is empty between batches, and is kept so that its storage can be reused.
     var nodeEvents = Deque<(node: Int, Nodes.Event)>()
-    /// Whether to report the ordinary steps of locks, besides problems and changes of the nodes. It may change at any time.
+    /// Whether to report routine events of locks, in addition to problems and node state changes. The driver may change
+    /// this setting at any time.
     package var reportsSteps: Bool
 
     private enum Shutdown: Equatable {
         case notRequested
-        /// A lease lasts until its holder releases it, or its validity is over.
+        /// The shutdown waits until each lease has been released by its holder, or has expired.
         case awaitingSessions
         /// See ``Nodes/awaitsWrites(until:at:)``.
         case awaitingWrites(until: Instant)
@@ -35,12 +38,14 @@ package struct Engine: Sendable {
         nodes = Nodes((0..<policy.nodeCount).map { Node($0, policy: policy) })
     }
 
-    /// Returns an ID for a request that is about to be made; nil if ``Limits/sessions`` requests are being served.
+    /// Returns the session ID for a new request; nil if the engine already has ``Limits/sessions`` sessions.
     package mutating func newSession() -> SessionID? { sessions.newSession() }
 
-    /// When the engine next needs ``Input/timer``.
+    /// The instant at which the driver must next pass ``Input/timer``. The driver must read this property after every
+    /// batch.
     ///
-    /// Ask after every batch: the engine recognizes a pause of the process by a call that comes much later than this.
+    /// The engine remembers this deadline. If the next batch arrives long after the deadline, the engine concludes that
+    /// the process was paused.
     package var nextDeadline: Instant {
         mutating get {
             guard shutdown != .done else { return .distantFuture }
@@ -54,17 +59,18 @@ package struct Engine: Sendable {
         }
     }
 
-    /// Notes that the driver has only now written the commands of the batches since this instant. Their node timeout counts
-    /// from now, because a process that is late is not a node that is slow. Validity does not change.
+    /// Tells the engine that the driver was slow to send: the commands of all batches since `start` were sent only now.
+    /// The engine restarts their timeouts, so that this delay is not mistaken for a slow node. The validity of leases
+    /// does not change.
     package mutating func recordLateWrite(batchesSince start: Instant, at now: Instant) {
         nodes.recordLateWrite(since: start, at: now, policy: policy)
     }
 
-    /// Handles a batch: inputs that came together, in order. The effect is the same as one by one. It takes the inputs
-    /// out of the array, which saves a copy of each.
+    /// Handles a batch of inputs in order, with the same effect as handling them one by one. The inputs are removed
+    /// from the array, which avoids copying them.
     ///
-    /// - Parameter wall: The client's wall clock at this instant, in microseconds since 1970; nil if the driver does not
-    ///   read it.
+    /// - Parameter wall: The client's wall clock at this instant, in microseconds since 1970; nil if the driver does
+    ///   not read the wall clock.
     package mutating func handle(
         _ inputs: inout [Input], at now: Instant, wall: Int64? = nil, using generator: inout any RandomNumberGenerator,
         into directives: inout [Directive]
@@ -79,8 +85,9 @@ package struct Engine: Sendable {
         swap(&batch.nodeEvents, &nodeEvents)
         batch.finishedParts.empty()
         var effects = Effects(nodes: exchange(&nodes, with: Nodes([])), batch: batch)
-        // Before the inputs, because they may answer commands from before a gain of the clock. Such answers say nothing
-        // about the time after the gain.
+        // Before handling the inputs, check whether our clock may have been stopped for a while (a ``ClockGain``). Keys
+        // may have expired while the clock was stopped. The inputs may contain older answers, which must not confirm
+        // those leases.
         if let wall, policy.watchesClocks, let gain = clocks.detectGain(wall: wall, at: effects.batch.context) {
             sessions.recordClockGain(gain, effects: &effects)
             finishInput(effects: &effects)
@@ -154,7 +161,7 @@ extension Engine {
     }
 
     private mutating func route(_ answer: Answer, of node: Int, connection: ConnectionID, effects: inout Effects) {
-        // Not through `update`, which would copy the engine for each answer.
+        // Call `nodes.update` directly. The wrapper `Engine.update` would copy the engine for each answer.
         let match = effects.nodes.update(node, isWanted: { sessions.table.wants($0) }, in: &effects.batch) {
             node, batch in
             node.handleAnswer(answer, on: connection, isWanted: { sessions.table.wants($0) }, into: &batch)
@@ -167,7 +174,8 @@ extension Engine {
     }
 
     private mutating func routeNodeEvents(effects: inout Effects) {
-        // First, so that a request whose vote fails already knows for how long to wait.
+        // A node outage can extend the requests' deadlines (``OutageAllowance``). Update the deadlines first, so that
+        // each session has its new deadline before the loop below tells it that a command has failed.
         if exchange(&effects.batch.hasAvailabilityChanged, with: false) { sessions.updateOutageAllowances(effects) }
         while let (node, event) = effects.batch.nodeEvents.popFirst() {
             if case .failed(.adminRequest(let id), let failure) = event {
@@ -178,7 +186,8 @@ extension Engine {
         }
     }
 
-    /// Follows up one input, or one answer of many, so that a batch has the same effect as its parts one by one.
+    /// Processes all consequences of the input or answer that was just handled. Doing this before the next input
+    /// ensures that a batch has the same effect as the same inputs passed one by one.
     private mutating func finishInput(effects: inout Effects) {
         routeNodeEvents(effects: &effects)
         sessions.settle(effects: &effects)
@@ -187,7 +196,7 @@ extension Engine {
 
     private mutating func handleTimer(receivedUntil: Instant, effects: inout Effects) {
         for node in effects.nodes.all {
-            // Each command times out once.
+            // The loop is bounded: each pending command times out at most once.
             for _ in 0..<effects.nodes.waitingCount(of: node) + Limits.callsPerTimer {
                 let hasMore = update(node, effects: &effects) { node, batch in
                     node.handleNextDue(
@@ -221,7 +230,9 @@ extension Engine {
         }
         guard case .awaitingWrites(let end) = shutdown, !effects.nodes.awaitsWrites(until: end, at: effects.context)
         else { return }
-        // A quorum has decided each release, but the slower nodes would keep their keys if the connections were closed now.
+        // A release completes as soon as a quorum confirms it, so slow nodes may still have the key. Closing the
+        // connections now could leave that key behind. Instead, fail the unsent commands, and wait for the answers to
+        // the sent commands.
         effects.nodes.dropQueued(&effects.batch)
         routeNodeEvents(effects: &effects)
         shutdown = .awaitingVotes(writesUntil: end)
@@ -229,7 +240,8 @@ extension Engine {
     }
 
     private mutating func endShutdown(effects: inout Effects) {
-        // A release may have failed meanwhile.
+        // A release may have failed while the shutdown waited for votes, and may now need to be resent. So check for
+        // pending writes again.
         if case .awaitingVotes(let end) = shutdown, effects.nodes.awaitsWrites(until: end, at: effects.context) {
             shutdown = .awaitingWrites(until: end)
             return
@@ -241,7 +253,8 @@ extension Engine {
         effects.batch.directives.append(.closed)
     }
 
-    /// Answers an input for a request that is over, or after the shutdown, so that no caller waits forever.
+    /// Answers an input that arrives after its session has ended or after the shutdown, so that no caller waits
+    /// forever.
     private mutating func answerUnserved(_ input: Input, effects: inout Effects) {
         switch input {
         case .acquire(let session, _), .adopt(let session, _, _):
@@ -268,22 +281,25 @@ extension Engine {
 extension Engine {
     package var quorum: Quorum { policy.quorum }
 
-    /// The owner ID of the request's current attempt; nil if the request is over or has not begun.
+    /// The owner ID of the session's current attempt; nil if the session has ended or has made no attempt yet.
     package func ownerID(of session: SessionID) -> OwnerID? {
         sessions.table.index(of: session).flatMap {
             sessions.table[$0].machine.attempt.number > 0 ? sessions.table[$0].machine.attempt.ownerID : nil
         }
     }
 
-    /// Why a node grants no new lock; nil if it does.
+    /// Returns the quarantine that currently keeps the node from granting new locks; nil if there is none.
     package func quarantine(of node: Int, for workload: Workload = .request, at now: Instant) -> Quarantine? {
         nodes.quarantine(of: node, for: workload, at: now, policy: policy)
     }
 
-    /// - Parameter trial: The answers to an ``AdminRequest/trialWrite``, which takes the same path as an acquire. Without them, the result
-    ///   shows the nodes that are worth asking.
+    /// Returns the current state of the nodes and the locks.
+    ///
+    /// - Parameter trial: The nodes' answers to a test write (``AdminRequest/trialWrite``). Nodes that reject the write
+    ///   are left out of ``Health/voting``. To find out which nodes to test, first call this method with nil.
     package func health(at now: Instant, trial: [AdminRequest.Answers]? = nil) -> Health {
-        // Requests wait until a short quarantine ends, so it is no outage.
+        // Count a node as voting if its quarantine ends soon. Requests simply wait until a short quarantine ends, so it
+        // is not an outage.
         let soon = policy.quarantines ? now + policy.times.reaction : now
         let quorum = nodes.grantQuorum(for: .request, at: soon, policy: policy)
         var voting = nodes.voting(by: soon, at: Context(now: now, policy: policy))
@@ -291,7 +307,8 @@ extension Engine {
             let accepting = voting.filter {
                 trial[$0].isSuccess && !nodes.unconfirmed(at: Context(now: trial[$0].at, policy: policy)).contains($0)
             }
-            // The trial does not wait for a late minority, so it says nothing about those nodes.
+            // The trial write does not wait long for a slow minority, so a node that timed out may still accept writes.
+            // Count such nodes as voting if a quorum accepted the write.
             let late = voting.filter { trial[$0].failure == .timedOut }
             voting = policy.quorum.isMet(by: accepting) ? accepting.union(late) : accepting
         }
@@ -303,7 +320,8 @@ extension Engine {
             owedReleases: nodes.all.reduce(0) { $0 + nodes.owedReleases(of: $1) }, commands: nodes.commands)
     }
 
-    /// The parts that are due, for the report of an engine that makes no progress: `a lock`, `node 2`.
+    /// Names the components whose deadlines have passed, such as `a lock` or `node 2`. The names are used to report an
+    /// engine that makes no progress.
     package mutating func dueParts(at now: Instant) -> [String] {
         var parts: [String] = []
         if sessions.deadline <= now { parts.append("a lock") }

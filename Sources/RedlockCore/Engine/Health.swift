@@ -1,16 +1,17 @@
-/// What an engine knows about its nodes and its locks, without asking anybody.
+/// A snapshot of the engine's view of its nodes and locks. Taking the snapshot sends no commands.
 package struct Health: Hashable, Sendable {
-    /// Nodes whose votes count now, or after a short quarantine: they are connected, and do not hang.
+    /// The nodes that can vote: they are connected and responsive. Nodes whose quarantine ends soon are included.
     package var voting: NodeSet
-    /// Whether these nodes make a quorum.
+    /// Whether the ``voting`` nodes make a quorum.
     package var hasQuorum: Bool
-    /// How many of these nodes may fail, whichever they are, and the others still make a quorum.
+    /// The number of ``voting`` nodes that can fail, in the worst case, while the rest still make a quorum.
     package var spare: Int
     package var leases: Int
-    /// Requests that were neither granted nor refused.
+    /// The number of requests that have been neither granted nor refused yet.
     package var waiting: Int
-    /// Releases that are kept to be sent again.
+    /// The number of releases that are waiting to be resent.
     package var owedReleases: Int
-    /// Commands of locks that nodes have been sent, for benchmarks. A server counts what its scripts call too.
+    /// The number of lock commands sent to the nodes, for benchmarks. A server's own statistics differ, because they
+    /// include the commands that scripts run.
     package var commands = 0
 }

@@ -1,6 +1,6 @@
-/// Names one lock request for as long as its engine serves it. Never reused.
+/// Identifies a session: one lock request, from the call until the release. An ID is never reused.
 package struct SessionID: Hashable, Sendable {
-    /// Counts the requests of its index.
+    /// Distinguishes the successive sessions that use the same ``index`` in the session table.
     package let generation: UInt32
     package let index: Int32
 
@@ -10,7 +10,7 @@ package struct SessionID: Hashable, Sendable {
     }
 }
 
-/// Names one call of extend.
+/// Identifies one call of `extend`.
 package struct ExtensionID: Hashable, Sendable {
     package let number: UInt64
 
@@ -19,7 +19,7 @@ package struct ExtensionID: Hashable, Sendable {
     }
 }
 
-/// Names one connection to a node. A later connection of the same role has a higher number.
+/// Identifies one connection to a node. A later connection with the same role has a higher number.
 package struct ConnectionID: Hashable, Sendable {
     package enum Role: Sendable {
         case commands, subscriptions
@@ -34,21 +34,22 @@ package struct ConnectionID: Hashable, Sendable {
     }
 }
 
-/// Names one broadcast: an attempt, an extension, a release.
+/// Identifies one broadcast: a command sent to several nodes, such as an attempt, a renewal or a release.
 package struct BroadcastID: Hashable, Sendable {
     package let number: UInt64
 }
 
-/// Names one use of an index in the table of contentions.
+/// Identifies a local queue by its index in the table. The generation distinguishes successive queues at the same
+/// index.
 struct LocalQueueID: Hashable, Sendable {
     let index: Int
     let generation: UInt64
 
-    /// A name that no contention has.
+    /// An ID that matches no local queue.
     static let none = LocalQueueID(index: 0, generation: .max)
 }
 
-/// A name for an admin request, which the driver chooses.
+/// Identifies an admin request. The driver chooses the ID.
 package struct AdminRequestID: Hashable, Sendable {
     package let number: UInt64
 
@@ -57,7 +58,7 @@ package struct AdminRequestID: Hashable, Sendable {
     }
 }
 
-/// What a command that is under way is for.
+/// The reason why a command was sent, which determines who receives the answer.
 enum Purpose: Hashable, Sendable {
     case attempt(SessionID, number: UInt32)
     case raise(SessionID, attempt: UInt32, round: UInt32)
@@ -67,7 +68,7 @@ enum Purpose: Hashable, Sendable {
     /// See ``HolderLookup``.
     case lookup(SessionID)
     case adminRequest(AdminRequestID)
-    /// Nobody counts its vote.
+    /// No session or admin request waits for the answer.
     case none
 
     var isAdminRequest: Bool { if case .adminRequest = self { true } else { false } }

@@ -1,72 +1,83 @@
-/// An input of the engine. The driver passes it in, with the time.
+/// An event or a call that the driver passes to the engine, together with the current time.
 package enum Input: Sendable {
     /// Dial the nodes.
     case start
     case acquire(SessionID, AcquireRequest)
     /// Make the lease valid for this TTL from now.
     case extend(SessionID, ExtensionID, ttl: Nanoseconds)
-    /// Make a lease of keys that are on the nodes already, by extending them. Like the other large cases it is on the heap,
-    /// because each answer of a node is an input too, and is copied.
+    /// Take over an existing lease by extending its keys on the nodes.
+    ///
+    /// Large cases like this one are `indirect` to keep `Input` small. The size matters, because an `Input` is copied
+    /// for every answer from a node.
     indirect case adopt(SessionID, AcquireRequest, Adoption)
-    /// Forget a lease, and leave its keys to whoever adopts it.
+    /// Stop managing a lease without releasing its keys, so that another process can adopt the lease.
     case detach(SessionID)
-    /// Nobody refers to the lease any more. Its work may go on, so its keys are left to expire.
+    /// The application no longer references the lease. The holder's work may still be running, so the keys are left to
+    /// expire.
     case drop(SessionID)
-    /// The holder releases. A second release has no effect.
+    /// The holder releases the lease. A second release has no effect.
     case release(SessionID)
-    /// The holder begins its work. Only then does a minimum hold apply.
+    /// The holder begins its work. A minimum hold time applies only after this input.
     case beginWork(SessionID)
-    /// The caller of acquire stops waiting. No effect once it has its answer.
+    /// The caller cancels a pending acquire. This input has no effect once the lock has been granted or refused.
     case cancel(SessionID)
-    /// Ask all nodes something that no lock request needs.
+    /// Send administrative commands, which belong to no session, to the nodes.
     case adminRequest(AdminRequestID, AdminRequest)
-    /// The node is dialled, authenticated and identified.
+    /// A dial has succeeded: the connection is open and authenticated, and the server has identified itself.
     indirect case connected(node: Int, ConnectionID, Handshake)
-    /// The node answered a part of the handshake with an error. That may be why it never answers the rest.
+    /// The node answered a command of the handshake with an error. If the handshake then times out, this error may be
+    /// the reason.
     case handshakeError(node: Int, ConnectionID, String)
-    /// The connection ended, or could not be made.
+    /// The connection was closed, or could not be established.
     case disconnected(node: Int, ConnectionID, reason: String, kind: Outage = .unreachable)
-    /// The answers to the oldest unanswered commands on this connection, as many as have come together.
+    /// One or more answers that were received together. The first answer is for the oldest unanswered command on this
+    /// connection, and the others follow in order.
     case answers(node: Int, ConnectionID, [Answer])
     /// A message or an answer on a subscription connection.
     case pushed(node: Int, ConnectionID, Push)
-    /// ``Engine/nextDeadline`` has come. `receivedUntil`: the driver has passed in the answers that arrived by this instant.
-    /// It may have been delayed since, so no command times out whose deadline is later.
+    /// ``Engine/nextDeadline`` has been reached.
+    ///
+    /// The driver has delivered all answers that arrived up to `receivedUntil`. A command with a later deadline does
+    /// not time out yet, because its answer may have arrived but still be unread.
     case timer(receivedUntil: Instant = .distantFuture)
-    /// Refuse requests that wait, inform holders, and close once every lease is released or over.
+    /// Refuse the waiting requests, notify the holders, and close the connections once every lease is released or has
+    /// expired.
     case shutdown
-    /// The answer to ``Directive/awaitVotes``.
+    /// All broadcasts have finished. The driver passes this input in response to ``Directive/awaitVotes``.
     case votesEnded
 }
 
-/// What the engine asks the driver to do, in this order.
+/// An action that the engine asks the driver to carry out. The driver must carry out the directives in order.
 package enum Directive: Sendable {
     /// Open a connection, and identify its server. See ``Dialer``.
     case dial(node: Int, ConnectionID)
-    /// Close a dial, whether or not it has been answered.
+    /// Close a connection that ``dial(node:_:)`` opened, even if its handshake is still in progress.
     case endDial(node: Int, ConnectionID)
-    /// From now on, send the node's commands on this dial, which has been answered.
+    /// From now on, send the node's commands on this connection, whose handshake has completed.
     case select(node: Int, ConnectionID)
-    /// Close the connection. `discardUnsent`: drop bytes that have not left this machine. If they were sent later, they
-    /// could set again what the next connection releases.
+    /// Close the connection. If `discardUnsent` is true, discard the bytes that have not left this machine. Otherwise a
+    /// delayed acquire or repair could set a key that was already released on a new connection.
     case disconnect(node: Int, ConnectionID, discardUnsent: Bool)
-    /// Send to these nodes now. The broadcast is over when the part of each awaited node is over.
+    /// Send the command to the nodes in `to` now. The driver tracks the broadcast until ``endParts(_:)`` reports that
+    /// all nodes in `awaiting` have finished.
     case broadcast(Command, to: NodeSet, id: BroadcastID, awaiting: NodeSet)
     case send(Command, to: Int)
     /// Subscribe to the channel of this key on the subscription connection.
     case subscribe(key: [UInt8], node: Int)
     case unsubscribe(key: [UInt8], node: Int)
-    /// Parts of broadcasts are over: the nodes answered, failed or timed out.
+    /// The commands in this list have finished: the node has answered, failed or timed out. Each element identifies one
+    /// node's command within a broadcast.
     case endParts([BroadcastPart])
     case answer(CallerAnswer)
     case report(Report)
-    /// Pass ``Input/votesEnded`` as soon as all parts of all broadcasts are over. The driver keeps the only record of them.
+    /// Pass ``Input/votesEnded`` as soon as all broadcasts have finished. Only the driver tracks the unfinished
+    /// broadcasts.
     case awaitVotes
-    /// The engine is shut down, and nothing follows.
+    /// The engine has shut down. This is the last directive.
     case closed
 }
 
-/// One node's part in one broadcast.
+/// Identifies one node's command within one broadcast.
 package struct BroadcastPart: Sendable {
     package var broadcast: BroadcastID
     package var node: Int
@@ -76,85 +87,97 @@ package struct BroadcastPart: Sendable {
 package enum CallerAnswer: Sendable {
     case granted(SessionID, Grant, OwnerID)
     case refused(SessionID, Refusal)
-    /// The lease is extended. There are no callers if it was renewed.
+    /// The lease was extended. `callers` is empty for an automatic renewal.
     case extended(SessionID, validUntil: Instant, callers: [ExtensionID])
     case notExtended(SessionID, ExtensionRefusal, callers: [ExtensionID])
-    /// The client's wall clock gained on its boot clock, so the lease is checked again. Until it is extended or lost,
-    /// it is valid only until this instant, which may have come.
+    /// The lease's validity was shortened, because this machine's clock may have been stopped for a while (a
+    /// ``ClockGain``). The new end, `validUntil`, may already have passed. A renewal is in progress, after which the
+    /// lease is either extended or lost.
     case validityReduced(SessionID, validUntil: Instant)
     case lost(SessionID, Loss)
-    /// The release has found that a quorum lacks the key, although the lease was valid. ``released(_:)`` follows.
+    /// During the release, the key was already missing on a quorum of nodes, although the lease was still valid. The
+    /// answer ``released(_:)`` follows.
     case foundGone(SessionID, Loss)
-    /// The client is shutting down, so the holder is to end its work and release. The lease stays held.
+    /// The client is shutting down, so the holder should stop its work and release the lock. The lease is still held.
     case stepsDown(SessionID)
-    /// No quorum is known to have the rest of the minimum hold. ``released(_:)`` follows.
+    /// No quorum has confirmed that it keeps the key until the minimum hold time ends. The answer ``released(_:)``
+    /// follows.
     case minimumHoldNotKept(SessionID)
-    /// A quorum confirmed the release, or the result of every node is known. The request is over.
+    /// A quorum confirmed the release, or the result of every node is known. The session has ended.
     case released(SessionID)
-    /// Whether the lease is forgotten; if not, it was not held any more.
+    /// The result of ``Input/detach(_:)``. If `wasHeld` is false, the lease was no longer held, and nothing was
+    /// detached.
     case detached(SessionID, wasHeld: Bool)
-    /// What each node answered.
+    /// The result of an admin request: each node's answers.
     case adminAnswered(AdminRequestID, [AdminRequest.Answers])
 }
 
-/// A report to observers. Decisions never depend on it.
+/// An event that is reported to observers. No decision depends on a report.
 package enum Report: Sendable {
     case attempt(SessionID, number: Int)
     case vote(SessionID, node: Int, Vote)
-    /// A fencing token was too low; this one is offered to these nodes.
+    /// The proposed fencing token was too low, so the higher token `number` is offered to these nodes.
     case raised(SessionID, number: Int64, nodes: NodeSet)
-    /// This many requests are ahead, counting the holder: in this process, or in the nodes' wait queues.
+    /// The request is waiting in the local queue or in the nodes' wait queues. `behind` is the number of requests
+    /// ahead, including the holder.
     case queued(SessionID, behind: Int)
-    /// `waited`: the time since the request.
+    /// The request or one of its attempts was refused. `waited` is the time since the request was made.
     case refused(SessionID, Refusal, retryAt: Instant?, waited: Nanoseconds)
-    /// An attempt of a request without a deadline has failed. No error will tell its caller why.
+    /// An attempt has failed, and the request keeps waiting because it has no deadline. The caller gets no error, so
+    /// this report shows the reason instead.
     case stillWaiting(SessionID, Refusal)
     case granted(SessionID, Grant, OwnerID, waited: Nanoseconds)
     case extended(SessionID, validUntil: Instant, votes: [Vote])
     case notExtended(SessionID, ExtensionRefusal)
     case repaired(SessionID, node: Int)
-    /// `held`: the time since the grant.
+    /// The lease was lost. `held` is the time since the grant.
     case lost(SessionID, Loss, held: Nanoseconds)
     case released(SessionID, held: Nanoseconds)
-    /// No quorum has confirmed the release. It is repeated; see ``Outbox``.
+    /// No quorum has confirmed the release. The release is retried; see ``Outbox``.
     case releaseFailed(SessionID, held: Nanoseconds)
     case connected(node: Int)
-    /// Once for each outage, and once more for each change of its kind.
+    /// The node has no connection. Reported once for each outage, and again whenever the kind of ``Outage`` changes.
     case disconnected(node: Int, reason: String, retryAt: Instant)
     case stalled(node: Int)
     case answersAgain(node: Int)
     case quarantined(node: Int, Quarantine)
     case quarantineOver(node: Int)
-    /// The node's clock has gained on ours, or it lacks a key that should have lasted this much longer. Together at most once in
-    /// ``Limits/warningInterval`` for each node.
+    /// Warnings that keys may expire early on this node. Each node causes at most one per ``Limits/warningInterval``.
+    ///
+    /// - `clockGained`: The node's clock has advanced more than ours.
+    /// - `keyVanished`: A key disappeared before its expiry.
     case clockGained(node: Int, by: Nanoseconds)
     case keyVanished(node: Int, early: Nanoseconds)
-    /// The node is the same server as another node, which has the server's vote. Once, until the pair changes.
+    /// The node is the same server as another node, and only that other node votes. Reported once, and again if the
+    /// pair changes.
     case sameServer(node: Int, as: Int)
-    /// A fact that should be known about a node cannot be found out, and why. Once for each node and fact.
+    /// A property of the node could not be verified; the text gives the reason. Reported once for each node and
+    /// property.
     case unverified(node: Int, String)
-    /// The node evicts keys by this policy when its memory is full. Once for each node.
+    /// The node evicts keys by this policy when its memory is full. Reported once for each node.
     case evicts(node: Int, policy: String)
-    /// ``Outbox/capacity`` was reached, so a key is left to its TTL.
+    /// A release was dropped because ``Outbox/capacity`` was reached. The key expires with its TTL.
     case releaseDropped(node: Int)
-    /// A request was refused, or a lease was lost, while it waited for capacity at the nodes. Once, until nothing waits.
+    /// The nodes are overloaded: an attempt failed, or a lease was lost, because its commands could not leave the
+    /// ``Backlog`` in time. This is not reported again until the backlog has been empty.
     case overloaded
-    /// The node's user may not subscribe, or may not publish. Once.
+    /// The user lacks the permission to subscribe or to publish on this node. Reported once for each node.
     case notificationsDenied(node: Int, reason: String)
 }
 
-/// Why a node has no connection. The kinds differ in what an operator should do.
+/// The reason why a node has no connection. Each kind requires a different action from the operator.
 ///
-/// An outage is reported once, and again when its kind changes. A node that is down is dialled every second, perhaps
-/// for days. The error messages differ (closed, reset, refused, no route) while nothing changes.
+/// An outage is reported once, and again only when its kind changes. The error message is not compared: a node that is
+/// down is dialled every second, perhaps for days, and the messages vary (closed, reset, refused, no route) although
+/// nothing has changed.
 package enum Outage: Hashable, Sendable {
-    /// The node does not answer: no address, refused, lost, silent.
+    /// The node does not answer: its address cannot be resolved, or the connection is refused, lost or silent.
     case unreachable
-    /// The node answers, but gives this client no locks. It has too many clients, speaks another protocol, or is a replica.
+    /// The node answers, but cannot be used for locks: it has too many clients, uses another protocol, or is a replica.
     case turnedAway
-    /// The client's settings do not fit the node; see ``Denial``.
+    /// The client's user, password, database or certificates are wrong for this node; see ``Denial``.
     case denied
-    /// The node answers that it cannot serve yet.
+    /// The node answers that it is not ready to serve commands yet.
     case notReady
     /// The machine answers, but no process listens on the port. Reported as ``unreachable``.
     case refused

@@ -1,24 +1,25 @@
-/// Notices an engine that asks for a timer input and is still due after it, again and again. That is an error of the
-/// engine.
+/// Detects a bug that makes the engine stop making progress. The symptom is that the engine's next deadline stays in
+/// the past, even after many timer inputs in a row.
 ///
-/// A driver that followed such an engine would use a whole core. So the driver asks this watch when to pass the next
-/// timer input.
+/// The driver would then pass timer inputs in a busy loop, and use a whole core. To prevent that, this type delays the
+/// timer inputs with a backoff.
 package struct ProgressWatch: Sendable {
-    /// Timer inputs in a row after which the engine was still due.
+    /// The number of consecutive timer inputs that made no progress: the engine's next deadline stayed in the past.
     private var idleTimers = 0
-    /// The earliest instant of the next timer input.
+    /// The earliest instant at which the driver may pass the next timer input.
     private var sleepsUntil = Instant(nanoseconds: .min)
     private var isReported = false
 
     package init() {}
 
-    /// Notes a timer input; call it after each. True if the engine must be reported: once in its life, when it has been
-    /// due after ``Limits/idleTimers`` timer inputs in a row.
+    /// Records a timer input; call this method after each one. Returns true if the driver must report the engine as
+    /// stuck. That happens only once, after ``Limits/idleTimers`` consecutive timer inputs without progress.
     ///
-    /// Other inputs between the timer inputs change nothing: they may come at any rate, and the engine is still due.
+    /// Other inputs between the timer inputs do not reset the count, because they can arrive at any rate while the
+    /// engine is stuck.
     ///
     /// - Parameters:
-    ///   - now: The time that the engine was given, or a time shortly before it.
+    ///   - now: The time that was passed to the engine, or a time shortly before it.
     ///   - deadline: ``Engine/nextDeadline`` after the input.
     package mutating func countTimer(at now: Instant, nextDeadline deadline: Instant) -> Bool {
         guard deadline <= now else {
@@ -34,6 +35,7 @@ package struct ProgressWatch: Sendable {
         return !isReported
     }
 
-    /// When the driver must pass the next timer input to an engine with this deadline.
+    /// Returns the instant at which the driver must pass the next timer input: the engine's deadline, or later during a
+    /// backoff.
     package func wakeTime(for deadline: Instant) -> Instant { max(deadline, sleepsUntil) }
 }

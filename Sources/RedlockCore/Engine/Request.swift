@@ -2,28 +2,39 @@
 package struct AcquireRequest: Hashable, Sendable {
     package var key: [UInt8]
     package var ttl: Nanoseconds
-    /// The last attempt begins at this instant, which an ``OutageAllowance`` moves. Only split votes, or a wait for capacity, lead to later ones.
+    /// The latest instant at which an attempt normally begins. The exceptions are:
+    ///
+    /// - While nodes are unavailable, an ``OutageAllowance`` can extend the deadline.
+    /// - If the votes were split between clients, the request retries even after the deadline.
+    /// - An attempt that had to wait for overloaded nodes can begin late.
     package var deadline: Instant
     package var mode: Mode
     package var workload: Workload
     /// Whether the lease is renewed until it is released.
     package var autoRenew: Bool
-    /// Whether the lease is certain to be released when its work has stopped. A shutdown then renews it until that release.
+    /// Whether the lease is always released when the holder's work ends. During a shutdown, the engine keeps renewing
+    /// such a lease until the holder releases it.
     package var isScoped = false
-    /// Whether it ends when too many nodes refuse this client's user, instead of waiting for that to change.
+    /// Whether the request fails as soon as too many nodes deny access to this client's user. Otherwise the request
+    /// keeps waiting.
     package var endsIfDenied = false
-    /// The most attempts; nil if only the deadline limits them.
+    /// The maximum number of attempts; nil if only the deadline limits them.
     package var maximumAttempts: Int?
-    /// The longest that the lease may be held, from the start of the attempt that won it; nil for no limit.
+    /// The maximum time for which the lease may be held, from the start of the winning attempt; nil for no limit.
     package var maximumHold: Nanoseconds?
-    /// For how long nobody else gets the lock, from the start of the attempt that won it; nil for no minimum. A release
-    /// leaves the rest of this time on the nodes.
+    /// The minimum time for which other clients stay locked out; nil for no minimum. The time starts with the attempt
+    /// that acquired the lock. If the holder releases earlier, the key stays on the nodes until the time is over.
     package var minimumHold: Nanoseconds?
-    /// If a fencing token is wanted, the reading from which its proposals are made; otherwise nil.
+    /// The clock reading from which fencing tokens are proposed; nil if the request needs no fencing token.
     package var wallClock: WallClockReading?
 
-    /// Whose quarantine and recovery its attempts wait for. A lease without renewal, such as a ticket, has a TTL for its whole work, and
-    /// waits no longer because of that. A ``Reclaim`` goes by the plain ``workload``, because other clients may have the default TTL.
+    /// The ``Workload`` for this request's attempts, which determines how long they wait after a node has lost data.
+    ///
+    /// A job with a long TTL waits longer, so that lost locks with the same TTL can expire. This applies only to leases
+    /// that are renewed automatically. Other leases, such as tickets, have a long TTL just to cover all of their work.
+    ///
+    /// A ``Reclaim`` uses the unadjusted ``workload``, because it must finish before the quarantine ends for other
+    /// clients. Those clients may use the default TTL, and so have a shorter quarantine.
     var attemptWorkload: Workload { autoRenew ? workload.outlasting(ttl) : workload }
 
     package init(
@@ -44,7 +55,7 @@ package struct AcquireRequest: Hashable, Sendable {
     }
 }
 
-/// The lease that a request adopts.
+/// Identifies an existing lease that a request takes over from another process.
 package struct Adoption: Hashable, Sendable {
     package let ownerID: OwnerID
     /// The fencing token of the lease; nil for none.
@@ -56,9 +67,10 @@ package struct Adoption: Hashable, Sendable {
     }
 }
 
-/// A reading of a client's wall clock when it asked for a lock, in microseconds since 1970.
+/// The client's wall clock at the time of a lock request, in microseconds since 1970.
 ///
-/// The core has no clock, so it computes later proposals from this reading and the monotonic time since.
+/// The core cannot read a clock, so it computes the fencing tokens that it proposes from this reading and the monotonic
+/// time that has elapsed since.
 package struct WallClockReading: Hashable, Sendable {
     package var microseconds: Int64
     package var at: Instant
@@ -68,19 +80,20 @@ package struct WallClockReading: Hashable, Sendable {
         self.at = at
     }
 
-    /// What the wall clock would read now if nobody had set it. The result is clamped to the range of proposals.
+    /// Returns the wall-clock time at `now`, assuming that nobody has set the clock since the reading. The result is
+    /// clamped to the range of proposed fencing tokens.
     func microseconds(at now: Instant) -> Int64 {
         let clamped = min(max(microseconds, 1), Limits.fencingProposal)
         return min(clamped + max((now - at).count, 0) / 1_000, Limits.fencingProposal)
     }
 }
 
-/// What the caller learns about a granted lease.
+/// The details of a granted lease, which are returned to the caller.
 package struct Grant: Hashable, Sendable {
     package var validUntil: Instant
     package var attempts: Int
     package var tally: Tally
-    /// Higher than the tokens of all earlier grants; nil if none was wanted.
+    /// The fencing token, which is higher than the tokens of all earlier grants; nil if no token was requested.
     package var fencingToken: Int64?
     package var mode: Mode
 
@@ -94,49 +107,54 @@ package struct Grant: Hashable, Sendable {
     }
 }
 
-/// Why a request got no lease.
+/// The reason why a request was not granted, with details for the error message.
 package struct Refusal: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
-        /// Another client holds the resource, or is next.
+        /// Another client holds the resource, or is ahead in the wait queue.
         case heldByAnother
-        /// Too few nodes answered, or the votes stayed split.
+        /// Too few nodes answered, or the votes remained split between competing clients.
         case unavailable
-        /// Too many nodes refuse the user, the password or the commands.
+        /// Too many nodes reject this client's user, password or commands.
         case denied
-        /// No quorum had granted when the validity was over, or when the attempt had lasted as long as a quarantine.
+        /// The attempt took too long to reach a quorum. Either the lease would already have expired, or the attempt
+        /// exceeded its time limit (slightly less than the shortest quarantine).
         case expired
         case cancelled
         case shutDown
     }
 
-    /// What is ahead of a request in its own process.
+    /// The kind of request in the same process that blocked this request.
     package enum Ahead: Hashable, Sendable {
         /// Another request of this process holds the lease.
         case holder
-        /// Other requests of this process are ahead, and have not got the lock.
+        /// Other requests of this process are ahead in the local queue, and are still waiting for the lock.
         case contender
     }
 
     package var reason: Reason
     package var attempts: Int
-    /// The votes of the last attempt. If the request made no attempt, those of the attempt ahead of it.
+    /// The votes of the last attempt. A request that made no attempt reports the votes of the request ahead of it in
+    /// the local queue.
     package var votes: [Vote]
-    /// Nil if no other request of this process is in the way.
+    /// The kind of request in this process that blocked this request; nil if there was none.
     package var ahead: Ahead?
-    /// How many requests of other processes are ahead in the wait queues.
+    /// The number of requests from other processes that are ahead in the wait queues.
     package var waitersAhead = 0
-    /// Whether nobody holds the lock, and the nodes keep it for one of these.
+    /// Whether the lock is free, but the nodes reserve it for a request that is ahead in the wait queues.
     package var isReserved = false
     /// Whether another program has set the keys.
     package var isForeign = false
-    /// Whether no client was seen to have a quorum.
+    /// Whether the votes were split: no client was seen to hold a quorum.
     package var isSplit = false
-    /// The number of permits, if the request was for one of them.
+    /// The semaphore's number of permits, if the request was for a permit.
     package var permits: UInt16?
-    /// The position of the name that another client holds, if the request was for several; nil if it is not known.
+    /// In a request for several resources, the index of the resource that another client holds; nil if unknown.
     package var takenName: UInt8?
-    /// The shortest time for which this process did not run during the attempt; nil if that did not matter. If such an
-    /// attempt expired, ``votes`` only has votes on commands that were sent after the pause. The others are pending.
+    /// A lower bound on how long this process was paused during the attempt. Set only if the pause explains the
+    /// refusal.
+    ///
+    /// If the pause made the attempt expire, ``votes`` leaves out the votes requested before the end of the pause, and
+    /// shows them as pending.
     package var pause: Nanoseconds?
 
     package init(reason: Reason, attempts: Int, votes: [Vote]) {
@@ -146,22 +164,23 @@ package struct Refusal: Hashable, Sendable {
     }
 }
 
-/// Why an extension failed. The lease stays valid until its previous end.
+/// The reason why an extension failed. The failure does not change the lease's validity.
 package struct ExtensionRefusal: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
-        /// No quorum extended it in time.
+        /// No quorum extended the lease in time.
         case notExtended
-        /// The lease's validity was over, or ended while the nodes answered.
+        /// The lease had already expired, or expired before enough nodes answered.
         case expired
         /// The lease had been reported as lost.
         case lost
-        /// It was released.
+        /// The lease had already been released.
         case released
     }
 
     package var reason: Reason
     package var votes: [Vote]
-    /// The shortest time for which this process did not run since a quorum last granted; nil if that did not matter.
+    /// The time for which this process was paused since the lease was last confirmed (a lower bound). Set only if the
+    /// pause explains the failure.
     package var pause: Nanoseconds?
 
     package init(reason: Reason, votes: [Vote], pause: Nanoseconds? = nil) {
@@ -171,38 +190,42 @@ package struct ExtensionRefusal: Hashable, Sendable {
     }
 }
 
-/// Why a lease ends without a release. Reported once, and before the end of validity if that is possible.
+/// The reason why a lease ended without a release. A loss is reported once, if possible before the validity ends.
 package struct Loss: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
-        /// The end of validity is near, and no renewal has succeeded.
+        /// The lease is about to expire, and no renewal has succeeded.
         case notExtended
-        /// Validity is over, because this process was stopped, or did not get to run.
+        /// The lease has already expired, because this process was stopped or starved of CPU time.
         case expired
         /// A quorum of nodes does not have the key any more. Another client may have the lock already.
         case taken
-        /// A node lost the key before its time, and without that node no quorum has the key. Another client may
+        /// A key disappeared from a node before its expiry, so the lease no longer has a quorum. Another client may
         /// have the lock.
         case keyGone
-        /// A node lost its data, the key could not be set again during its quarantine, and without that node no quorum has the key.
-        /// Another client may have the lock.
+        /// The lease no longer has a quorum, because a node lost its data. The holder could not restore the key on that
+        /// node before the quarantine ended, so another client may have the lock.
         case notReclaimed
-        /// The client's wall clock gained more on its boot clock than was left of the validity, and no quorum has
-        /// confirmed the lease since.
+        /// The client's wall clock jumped forward by more than the remaining validity (see ``ClockGain``), and no
+        /// quorum has confirmed the lease since.
         case clockGained
-        /// The lease was held for the maximum hold.
+        /// The lease has reached its maximum hold time.
         case maximumHold
         case shutDown
     }
 
     package var reason: Reason
     package var validUntil: Instant
-    /// The votes of the last renewal that failed, or else of the attempt that acquired the lease, including late
-    /// answers. After a pause, only votes on commands that were sent after it; the others are pending.
+    /// The votes that explain the loss, including late answers. They come from the last failed renewal. If no renewal
+    /// has failed, they come from the attempt that acquired the lease.
+    ///
+    /// If a pause of this process prevented the renewal, the votes requested before the end of the pause are shown as
+    /// pending.
     package var votes: [Vote]
-    /// The shortest time for which this process did not run since a quorum last granted; nil if that did not matter.
+    /// The time for which this process was paused since the lease was last confirmed (a lower bound). Set only if the
+    /// pause explains the loss.
     package var pause: Nanoseconds?
-    /// The gain of the client's wall clock on its boot clock since a quorum last granted; nil if the gain is within the
-    /// drift.
+    /// The time that the client's wall clock has gained on its monotonic clock since the lease was last confirmed (see
+    /// ``ClockGain``). Nil if the difference is within the allowed drift.
     package var clockGain: Nanoseconds?
 }
 

@@ -1,18 +1,19 @@
 /// Compares the client's wall clock with its boot clock, which is the engine's time.
 ///
-/// A stopped virtual machine may stop its boot clock too, so a lease can look valid after its keys have expired. The only local sign is
-/// that the wall clock is corrected afterwards, and that looks like any other clock step. The rule: *time that the wall clock gains on
-/// the boot clock counts as time that may have passed, and all leases are renewed at once.*
+/// When a virtual machine is stopped, its boot clock may stop too. A lease can then look valid after its keys have
+/// expired. The only local sign is that the wall clock jumps forward afterwards, and the client cannot tell that jump
+/// from an ordinary clock correction. The rule: *when the wall clock jumps ahead of the boot clock, assume that this
+/// much time may really have passed, and renew all leases at once.*
 ///
-/// For example, a lease has 25 s left when the machine is stopped for 60 s. Afterwards the boot clock still shows 25 s left, but the wall
-/// clock has gained 60 s, so the holder can no longer rely on the lease.
+/// For example, a lease has 25 s left when the machine is stopped for 60 s. Afterwards the boot clock still shows 25 s
+/// left, but the wall clock has gained 60 s, so the holder can no longer rely on the lease.
 struct ClientClocks: Sendable {
     private var last: (wall: Int64, at: Instant)?
 
-    /// Takes a reading of both clocks.
+    /// Compares a new reading of both clocks with the previous reading.
     ///
     /// - Parameter wall: Microseconds since 1970.
-    /// - Returns: The gain of the wall clock since the last reading; nil if it is within the drift.
+    /// - Returns: The time that the wall clock has gained on the boot clock; nil if that is within the allowed drift.
     mutating func detectGain(wall: Int64, at context: borrowing Context) -> Nanoseconds? {
         defer { last = (wall, context.now) }
         guard let last else { return nil }
@@ -22,6 +23,6 @@ struct ClientClocks: Sendable {
         return .microseconds(min(gain, Self.longestGain))
     }
 
-    /// 30 days in microseconds, which is longer than any lease lasts.
+    /// The cap on a reported gain: 30 days in microseconds, which is longer than any lease lasts.
     private static let longestGain: Int64 = 30 * 86_400 * 1_000_000
 }

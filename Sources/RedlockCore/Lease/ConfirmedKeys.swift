@@ -1,33 +1,37 @@
-/// Which nodes are known to have the key of a lease.
+/// Tracks which nodes are known to have the key of a lease. These nodes are called *confirmed*.
 ///
-/// The *confirmed nodes* are those that granted the last round that was won, or have got the key again since. A quorum of them keeps
-/// other clients out, and each one more is a node that may fail. A node that misses a renewal stays confirmed until the next round is
-/// won without it. A node that reports the key gone stops being confirmed at once.
+/// A quorum of confirmed nodes keeps other clients out, and each additional one lets the lease survive one more node
+/// failure.
+///
+/// - A node becomes confirmed when it grants a successful round (an attempt or a renewal), or when a repair sets the
+///   key there.
+/// - A node stops being confirmed when it reports the key missing, or when a later round succeeds without it.
 struct ConfirmedKeys: Sendable {
-    /// The keys that one round has set or renewed.
+    /// The keys that one round (an attempt or a renewal) has set or renewed.
     struct Keys: Sendable {
-        /// When that round began.
+        /// When the round that set or renewed these keys began.
         var start = Instant.distantPast
         var ttl = Nanoseconds.zero
         var nodes = NodeSet()
 
         var expiry: Instant { start + ttl }
 
-        /// How long they must still last on a clock that keeps to the drift; nil if they may have expired.
+        /// The minimum time until the keys expire, allowing for clock drift; nil if they may already have expired.
         func timeLeft(at context: borrowing Context) -> Nanoseconds? {
             let left = expiry - context.policy.drift(of: ttl) - context.now
             return left > .zero ? left : nil
         }
     }
 
-    /// The keys of the confirmed nodes, their round, and the votes of that round.
+    /// The keys that the last successful round confirmed. `round` and `tally` are that round's number and votes.
     private(set) var latest = Keys()
     private(set) var round: UInt32 = 0
     private(set) var tally = Tally(nodes: 0)
-    /// The keys of earlier rounds. Each node is in at most one of them, which counts unless the node is in `latest` too.
+    /// The keys of earlier rounds. Each node is in at most one entry. If the node is also in `latest`, then `latest`
+    /// takes precedence.
     private var earlier: [Keys] = []
 
-    /// No lease.
+    /// Creates an empty value, for a session that has no lease yet.
     init() {}
 
     init(of attempt: Attempt, ttl: Nanoseconds) {
@@ -35,12 +39,12 @@ struct ConfirmedKeys: Sendable {
         tally = attempt.tally
     }
 
-    /// The key that a node is known to have, until the node says otherwise; nil if none is known.
+    /// The last key that the node confirmed; nil if there is none, or the node has since reported the key missing.
     func key(on node: Int) -> Keys? {
         latest.nodes.contains(node) ? latest : earlier.first { $0.nodes.contains(node) }
     }
 
-    /// Records a vote of a round, before or after its decision.
+    /// Records a node's vote, even if the round has already been decided.
     mutating func recordVote(_ vote: Vote, from node: Int, round: UInt32) {
         if round == self.round { tally.record(vote, of: node) }
         update(node, by: vote, round: round)
@@ -55,8 +59,10 @@ struct ConfirmedKeys: Sendable {
         }
     }
 
-    /// Makes the nodes that granted a renewal the confirmed ones. If a longer TTL had made the keys last longer already, the nodes of
-    /// that round stay, because only they have such keys.
+    /// Records a successful renewal: the nodes that granted it are now the nodes known to have the key.
+    ///
+    /// A renewal is ignored if its TTL would run out before `latest.expiry`. Such a renewal does not prove that the
+    /// nodes keep the key until `latest.expiry`.
     mutating func confirm(by renewal: Renewal) {
         guard renewal.start + renewal.ttl >= latest.expiry else { return }
         forgetEarlierKeys(on: latest.nodes)

@@ -1,7 +1,10 @@
-/// The evidence that goes with a failed renewal, or the loss of a lease. No decision depends on it.
+/// The diagnostic details that are reported with a failed renewal or a lost lease. No locking decision depends on them.
 ///
-/// It has the votes of the round in which the lease was last in question: the attempt, or a renewal that failed. If this process has
-/// paused since a quorum last confirmed the lease, it blames the pause, and shows only votes from after it.
+/// The report normally shows the votes of the last failed renewal. If no renewal has failed, it shows the votes that
+/// acquired the lock.
+///
+/// A lease can also expire because this process was paused. The report then names the pause as the cause, and leaves
+/// out the votes from before the pause.
 struct LeaseExplanation: Sendable {
     private var askedAt = Instant.distantPast
     private var tally = Tally(nodes: 0)
@@ -20,7 +23,7 @@ struct LeaseExplanation: Sendable {
         round = renewal.round
     }
 
-    /// Adds a vote that has come after the decision.
+    /// Adds a vote that arrived after the round was decided.
     mutating func record(_ vote: Vote, from node: Int, round: UInt32) {
         if round == self.round { tally.record(vote, of: node) }
     }
@@ -53,7 +56,8 @@ struct LeaseExplanation: Sendable {
         return ExtensionRefusal(reason: reason, votes: tally.votes, pause: pause)
     }
 
-    /// The votes on commands that were sent at this instant or later; pending if there were none.
+    /// The votes of the renewal in progress, or else of the recorded round. A round that began before `instant` is
+    /// ignored; if no round is left, every vote is `pending`.
     private func votes(since instant: Instant, of lease: HeldLease) -> [Vote] {
         if let renewal = lease.renewal, renewal.start >= instant { return renewal.tally.votes }
         return askedAt >= instant ? tally.votes : tally.votes.map { _ in .pending }

@@ -1,8 +1,8 @@
-/// Times at which this process, or the thread that calls the engine, did not run.
+/// The recent periods in which this process, or the thread that calls the engine, did not run.
 ///
-/// An engine names the instant at which it must be called. If the call comes much later, nothing ran in between: the
-/// process was stopped, starved or suspended, or its event loop was blocked. The pause began at that instant or
-/// earlier, so the measured length is a lower bound.
+/// The engine tells the driver when to call it next. If that call comes much later, nothing ran in between: the process
+/// was stopped, starved or suspended, or its event loop was blocked. The pause began at the requested time or earlier,
+/// so the measured length is a lower bound.
 struct ProcessPauses: Sendable {
     private struct Pause: Sendable {
         let start: Instant
@@ -11,24 +11,23 @@ struct ProcessPauses: Sendable {
         var length: Nanoseconds { end - start }
     }
 
-    /// Several pauses, added up.
+    /// The total of several pauses.
     struct Sum: Hashable, Sendable {
-        /// The total length.
         var length: Nanoseconds
-        /// The end of the longest pause. Votes from before it say nothing about the time after.
+        /// The end of the longest pause. Votes from before this time are stale.
         var end: Instant
     }
 
-    /// Oldest first, at most ``Limits/keptPauses``.
+    /// The most recent pauses, oldest first; at most ``Limits/keptPauses``.
     private var pauses: [Pause] = []
     /// The instant at which the engine must be called.
     private var due = Instant.distantFuture
     private var lastCall = Instant(nanoseconds: 0)
 
-    /// Notes that the engine must be called at this instant or earlier.
+    /// Records the deadline for the next call of the engine.
     mutating func expectCall(at instant: Instant) { due = instant }
 
-    /// Counts the time before a call of the engine as a pause, if the call is late.
+    /// Records a pause if this call of the engine comes well after its deadline.
     mutating func detectPause(at now: Instant) {
         let start = max(due, lastCall)
         lastCall = now
@@ -40,7 +39,7 @@ struct ProcessPauses: Sendable {
         pauses.append(pause)
     }
 
-    /// The pauses that ended after this instant; nil if their total is shorter than `length`.
+    /// Adds up the pauses that ended after `instant`; nil if their total is shorter than `length`.
     func sum(since instant: Instant, atLeast length: Nanoseconds) -> Sum? {
         let recent = pauses.filter { $0.end > instant }
         let total = recent.map(\.length).reduce(.zero, +)
@@ -50,13 +49,15 @@ struct ProcessPauses: Sendable {
 }
 
 extension Context {
-    /// The pauses since this instant, if they explain the end of a validity. The loss margin covers shorter delays.
+    /// The total of the process pauses since `instant`, if they were long enough to make a lease expire; otherwise nil.
+    /// A short pause cannot be the cause, because ``Settings/lossMargin`` leaves time for it.
     func pauseExplainingExpiry(since instant: Instant, ttl: Nanoseconds) -> ProcessPauses.Sum? {
         let margin = min(policy.lossMargin ?? .forever, Rules.retryScale(ttl: ttl) / 10)
         return pauses.sum(since: instant, atLeast: max(Limits.shortestPause, margin))
     }
 
-    /// The length of the pauses since this instant, if they explain why nodes did not answer in time.
+    /// The total length of the process pauses since `instant`, if long enough to explain why commands timed out;
+    /// otherwise nil.
     func pauseExplainingTimeouts(since instant: Instant) -> Nanoseconds? {
         pauses.sum(since: instant, atLeast: max(Limits.shortestPause, policy.nodeTimeout))?.length
     }

@@ -1,33 +1,40 @@
-/// How a holder keeps its lock on a node that has lost data.
+/// Restores a holder's key on a node that has lost data, so that the holder keeps the lock.
 ///
-/// A restart or a failover can erase the key of a valid lease, and the next renewal would then fail. The rule: *a holder renews as soon
-/// as it notices the node's quarantine. That renewal sets the key if it is missing, and counts as the node's vote.*
-/// There are three conditions:
+/// A restart or a failover can erase the key of a valid lease, and the next renewal would then fail. The rule: *a
+/// holder renews as soon as it notices the node's quarantine. That renewal sets the key if it is missing, and counts as
+/// the node's vote.* There are three conditions:
 ///
-/// 1. The node had confirmed a key that would not have expired yet. Otherwise the node may have forgotten a grant to another client.
-/// 2. The quarantine began after that confirmation. Otherwise somebody has deleted the key on purpose.
-/// 3. The quarantine has not ended (3 s for requests, 36 s for jobs of any TTL). After that, another client may have had the lock.
+/// 1. The node had confirmed the holder's key, and that key would not have expired yet. Otherwise the node may have
+///    granted the lock to another client, and forgotten that grant.
+/// 2. The quarantine began after that confirmation. Otherwise no data loss explains the missing key, so somebody has
+///    deleted it on purpose.
+/// 3. The quarantine has not ended (3 s by default, or 36 s if the holder is a job). After that, another client may
+///    have had the lock.
 ///
-/// That is safe among clients with the same quarantine: the key kept them out until the loss, and the quarantine has done so since.
+/// A reclaim is safe if all clients use the same quarantine. The key kept other clients out until the data loss, and
+/// the quarantine has kept them out since then.
 ///
-/// For example, a request renews at 5 s, so its key would last until 35 s. The node comes back empty, and its quarantine begins at 8 s.
-/// A reclaim at 8.1 s counts. A holder that is paused until 12 s is too late, and needs a quorum of other nodes.
+/// For example, `withLock` renews at 5 s, so its key would last until 35 s. The node comes back empty, and its
+/// quarantine begins at 8 s. A reclaim at 8.1 s counts. A holder that is paused until 12 s is too late, and needs a
+/// quorum of other nodes.
 struct Reclaim {
     enum Action {
-        /// The answer to that is the node's vote on the renewal.
+        /// Set the key again. The node's reply to that command becomes its vote on the renewal.
         case setKey(milliseconds: Int64)
         case count(Vote, retryAt: Instant? = nil)
     }
 
-    /// Whether the three conditions hold. They must hold both when the key is sent and when the answer comes.
+    /// Whether the three conditions for a reclaim (see ``Reclaim``) hold. They must hold both when the command is sent
+    /// and when the reply arrives.
     let isAllowed: Bool
     private let quarantine: Quarantine
 
-    /// Nil unless the node has lost data since it last confirmed the lease's key.
+    /// Returns nil unless the node has lost data since it last confirmed the lease's key.
     init?(on node: Int, for session: borrowing LockSession, effects: borrowing Effects) {
         guard let key = session.keys.key(on: node), effects.nodes.hasLostData(node, since: key.start)
         else { return nil }
-        // If this machine's clock has stood still, only keys that are there can show that the lease has not lapsed.
+        // Do not reclaim if this machine's clock may have stopped, because the lease may have expired unnoticed.
+        // Setting the key again would hide that. Only a renewal that finds the existing keys proves the lease valid.
         let isCertain = session.machine.isValid(at: effects.now) && session.machine.lease.clockGain == nil
         let wouldStillExist = key.timeLeft(at: effects.context) != nil
         let keepsOthersOut = effects.nodes.keepsOut(session.request.workload, on: node, at: effects.context)
@@ -35,20 +42,25 @@ struct Reclaim {
         quarantine = effects.nodes.lastQuarantine(of: node, for: session.request.workload, policy: effects.policy)
     }
 
-    /// What to do with the node's vote on a renewal.
+    /// Decides whether to count the node's vote on a renewal, or to set the key again first.
     ///
-    /// - Parameter reply: What the node was asked and what it said; nil if it said nothing.
+    /// - Parameter reply: The command that was sent and the node's answer; nil if the node did not reply.
     func action(for vote: Vote, reply: (verb: Verb?, answer: Answer)?, at context: borrowing Context) -> Action {
         guard isAllowed else {
-            // A key that was set after the quarantine does not count, because another holder may have come and gone.
+            // A reclaim is no longer allowed, so count a restored key as missing. Another client may have acquired and
+            // released the lock while the key was gone.
             return .count(reply?.answer == .repaired ? .missing : vote)
         }
-        // This renewal began before the loss was known, or had to wait for a confirmation.
-        // A reservation for a waiter looks like another holder, and gives way to a reclaim.
+        // If a plain `extend` did not find our key, set the key now. A plain `extend` cannot restore a key. Renewals
+        // use it while the data loss is not yet known, or while a primary check is pending.
+        //
+        // Set the key even if the node reports another holder. The other key may be only a reservation for a waiter,
+        // and a reclaim overrides reservations.
         if vote.lacksKey, case .extend(let milliseconds) = reply?.verb { return .setKey(milliseconds: milliseconds) }
         let reaction = context.policy.times.reaction
         guard vote != .granted, !vote.isLate, context.now < quarantine.since + reaction else { return .count(vote) }
-        // The key in the way may be that of the previous holder, whose client is about to release it here too.
+        // Retry the reclaim soon, and do not count a refusal as final. If the node has reverted to older data, the
+        // previous holder's key may be back. That holder is about to resend its release, which deletes the key.
         let undecided = vote.lacksKey ? .failed(.quarantined(quarantine, at: context.now)) : vote
         return .count(undecided, retryAt: context.now + reaction / Limits.reclaimTries)
     }

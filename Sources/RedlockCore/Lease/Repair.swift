@@ -1,14 +1,17 @@
-/// How a lease gets its key onto the nodes that lack it.
+/// Schedules *repairs*, which set a lease's key on the nodes that lack the key.
 ///
-/// An ordinary renewal sets no key. So a long lease would lose one node with each outage, and eventually its quorum. The rule: *after a round
-/// that was won, set the key on the other nodes, for the time that the confirmed keys have left.* A repair is no vote, and none is sent
-/// while a renewal is under way or after one has failed. So it can never bring back a lock that may have been free in between.
+/// An ordinary renewal only extends existing keys. Without repairs, a long lease would lose one node with each outage,
+/// and eventually lose its quorum. The rule: *after a successful round, set the key on the remaining nodes, with the
+/// same expiry as the confirmed keys.*
 ///
-/// For example, node 5 is down when a lock is acquired at 0 s, and is reachable again at 3 s. The holder then sets the key there
-/// until 30 s, as on the other nodes, and node 5 can vote in the renewal at 5 s.
+/// A repair must never restore a lock that may have been free in between. So a repair does not count as a vote, and is
+/// not sent during a renewal or after a failed one.
+///
+/// For example, node 5 is down when a lock is acquired at 0 s, and is reachable again at 3 s. The holder then sets the
+/// key there until 30 s, as on the other nodes, and node 5 can vote in the renewal at 5 s.
 struct Repairs: Sendable {
     private var next = Instant.distantFuture
-    /// How many repairs were sent since the last round.
+    /// The number of repairs sent since the last round (attempt or renewal).
     private var count = 0
 
     func deadline(for lease: borrowing HeldLease) -> Instant {
@@ -20,18 +23,20 @@ struct Repairs: Sendable {
         next = .distantFuture
     }
 
-    /// Plans a repair as soon as it is known which nodes lack the key, unless one is planned already.
+    /// Schedules a repair if some node lacks the key, once all votes of the round have arrived. Does not move a repair
+    /// that is already scheduled. Cancels the repair if all nodes have the key.
     mutating func plan(for lease: borrowing HeldLease, keys: borrowing ConfirmedKeys, at context: inout Context) {
         if keys.latest.nodes.count == context.policy.nodeCount {
             next = .distantFuture
         } else if next == .distantFuture, count < Limits.repairsPerRound, keys.tally.isComplete {
             let delay = Rules.repairDelay(ttl: lease.ttl, repairs: count, random: context.random())
-            // By then the previous repair is answered, or has timed out.
+            // Wait at least one node timeout between repairs, so that the previous repair has been answered or has
+            // timed out.
             next = context.now + (count == 0 ? delay : max(delay, context.policy.nodeTimeout))
         }
     }
 
-    /// Returns where and for how long to set the key now, and plans the next repair.
+    /// If a repair is due, returns the nodes that lack the key and the TTL to set there, and schedules the next repair.
     mutating func takeDue(for lease: HeldLease, keys: ConfirmedKeys, at context: inout Context) -> (
         nodes: NodeSet, milliseconds: Int64
     )? {
@@ -39,7 +44,8 @@ struct Repairs: Sendable {
         count += 1
         next = .distantFuture
         plan(for: lease, keys: keys, at: &context)
-        // Rounded down, so that the key lasts no longer than the others. It still outlasts the validity, which is 2 ms shorter.
+        // Round the TTL down, so that the repaired key does not outlive the other keys. The lost fraction of a
+        // millisecond is harmless, because the lease's validity ends at least 2 ms before those keys expire.
         let milliseconds = (keys.latest.expiry - context.now).count / 1_000_000
         let lacking = NodeSet(first: context.policy.nodeCount).subtracting(keys.latest.nodes)
         return milliseconds > 0 ? (lacking, milliseconds) : nil
@@ -47,9 +53,11 @@ struct Repairs: Sendable {
 }
 
 extension Rules {
-    /// How long to wait before the next repair, after `repairs` earlier ones: a twentieth of ``retryScale(ttl:)``, doubled with each repair, up to a
-    /// fifth. So a brief lock costs no repair. The pause is random in its upper half, so that the leases that one node has lost do not
-    /// come back to it at once.
+    /// The delay before the next repair, given the number of earlier `repairs`.
+    ///
+    /// - The first delay is 1/20 of ``retryScale(ttl:)``, so that a briefly held lock needs no repair.
+    /// - The delay doubles with each repair, up to 1/5 of that scale.
+    /// - Each delay is randomized between 50% and 100%, so that a node does not get the repairs of all leases at once.
     package static func repairDelay(ttl: Nanoseconds, repairs: Int, random: UInt64) -> Nanoseconds {
         let half = retryScale(ttl: ttl) / 40 * (1 << Int64(min(repairs, 2)))
         return half + Nanoseconds(upTo: half, random: random)

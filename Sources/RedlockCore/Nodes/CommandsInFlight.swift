@@ -1,28 +1,33 @@
-/// The commands that were sent on a node's connection, and are not answered.
+/// The commands that were sent on a node's connection and have no reply yet.
 ///
-/// Answers come in the order of the commands. So an answer belongs to the oldest command, and commands need no numbers. A command
-/// that times out is late, but stays here, because its answer may still come.
+/// Replies arrive in the order of the commands. So each reply belongs to the oldest command, and commands need no IDs.
+/// A command that times out is called *late*. A late command stays in the queue, because its reply may still arrive.
 struct CommandsInFlight: Sendable {
-    /// Oldest first. Their deadlines never fall along the queue.
+    /// The commands in flight, oldest first. Their deadlines are in ascending order too.
     private var all = Deque<PendingCommand>()
-    /// How many of the oldest have timed out.
+    /// The number of commands at the front of the queue that have timed out.
     private var timedOut = 0
-    /// How many of those are not releases.
+    /// The number of timed-out commands that are not releases.
     private var lateVotes = 0
     private(set) var releases = 0
     private(set) var lastAnswerAt = Instant(nanoseconds: 0)
-    /// How long the last answer took.
+    /// The round-trip time of the last command that was answered.
     private(set) var lastDelay = Nanoseconds.zero
 
-    /// A stalled node gets no new votes until it has answered the late ones. Releases are always sent, so they stall only a node that is
-    /// silent. Otherwise a steady stream of releases would keep a slow node stalled.
+    /// When the node became *stalled*; nil if it is not stalled. A node stalls when a command times out. It is then
+    /// asked for no new votes until it has answered the timed-out commands.
+    ///
+    /// Releases are an exception, because they are sent even to a stalled node, and could keep a slow node stalled
+    /// forever. So a timed-out release stalls the node only if the node has been completely silent since the release
+    /// was sent.
     private var stalledSince: Instant?
 
     var isStalled: Bool { stalledSince != nil }
     var count: Int { all.count }
     var commands: [PendingCommand] { (0..<count).map { all[$0] } }
 
-    /// When a stalled node has stopped answering; nil if it is not stalled.
+    /// The start of the outage, which is one node timeout before the node became stalled; nil if the node is not
+    /// stalled.
     func outageStart(_ policy: Policy) -> Instant? { stalledSince.map { $0 - policy.nodeTimeout } }
 
     /// Whether the oldest command has timed out.
@@ -31,20 +36,23 @@ struct CommandsInFlight: Sendable {
     /// When the oldest command was sent; the distant future if there is none.
     var waitingSince: Instant { all.isEmpty ? .distantFuture : all[0].sentAt }
 
-    /// Since when an answer is due and none has come; the distant future if none is due.
+    /// When the node's current silence began: at the last reply, or when the oldest command was sent, whichever is
+    /// later. The distant future if no command is in flight.
     var silentSince: Instant { max(waitingSince, lastAnswerAt) }
 
     var nextTimeout: Instant { timedOut < all.count ? all[timedOut].deadline : .distantFuture }
 
-    /// How long a server that is known to be slow may take before it is suspected of hanging. Dials would keep it slow.
+    /// The reply delay that is still considered normal for a slow server. The client waits this long before it suspects
+    /// a hang and dials again, because a new connection adds to the server's load.
     func usualDelay(_ policy: Policy) -> Nanoseconds { min(lastDelay, policy.lateReplyTimeout) * 2 }
 
-    /// When the connection counts as dead.
+    /// The time at which the connection is considered dead, unless a reply arrives first.
     func silenceDeadline(_ policy: Policy) -> Instant {
         silentSince + policy.silenceTimeout
     }
 
-    /// Whether a change of the record, or a release that no broadcast waits for, is unanswered.
+    /// Whether a background write is in flight: a release, a job's record or the data-loss marker. A background write
+    /// is one whose reply no broadcast is waiting for.
     func hasUnawaitedWrites(includingLate: Bool) -> Bool {
         let first = includingLate ? 0 : timedOut
         return (first..<all.count).contains { index in
@@ -62,7 +70,7 @@ struct CommandsInFlight: Sendable {
         all.append(command)
     }
 
-    /// Removes the oldest command, which has been answered; nil if there is none.
+    /// Removes and returns the oldest command when a reply arrives; nil if no command is in flight.
     mutating func takeAnswered(at now: Instant) -> PendingCommand? {
         guard let oldest = all.popFirst() else { return nil }
         if oldest.command.isRelease { releases -= 1 }
@@ -76,7 +84,8 @@ struct CommandsInFlight: Sendable {
         return oldest
     }
 
-    /// Returns the command whose ``nextTimeout`` has come. No broadcast waits for it any longer.
+    /// Marks the next command as timed out, and returns it. Call this at ``nextTimeout``. The command's broadcast no
+    /// longer waits for the reply.
     mutating func timeOutNext(at now: Instant) -> PendingCommand {
         let late = all[timedOut]
         all[timedOut].broadcast = nil
@@ -86,8 +95,8 @@ struct CommandsInFlight: Sendable {
         return late
     }
 
-    /// Gives the commands that were sent since `start` the whole node timeout from now. They keep the instant at which
-    /// they were sent, because the clock watch needs a lower bound there.
+    /// Restarts the timeout of each command that was sent since `start`. Only the deadline moves: ``ClockWatch`` needs
+    /// `sentAt` to stay at or before the real send time.
     mutating func restartTimeouts(since start: Instant, at now: Instant, policy: Policy) {
         precondition(start <= now, "the batch's start time is in the future")
         var index = all.count
@@ -95,7 +104,8 @@ struct CommandsInFlight: Sendable {
             index -= 1
             all[index].deadline = now + policy.nodeTimeout
         }
-        // The node had nothing to answer, so it was not silent.
+        // If these are the only commands in flight, measure the node's silence from now. They have only just been
+        // written to the connection, so the node had nothing to answer before.
         if index == 0 { lastAnswerAt = now }
     }
 }

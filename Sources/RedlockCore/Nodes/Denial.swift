@@ -1,12 +1,13 @@
-/// Whether a node rejects this client's settings: its user, its password, its database or its certificates.
+/// Tracks whether a node rejects this client's settings: the user, password, database or certificates.
 ///
-/// Waiting does not cure a wrong URL. But a denial also occurs while an operator changes a user, and that must not end every leader.
-/// The rule: *a denial is final at once if the node has never accepted this client, and otherwise when it has lasted for ``grace``.*
+/// A client with wrong settings should give up, because retrying does not help. But a node may also deny access briefly
+/// while an operator changes a user, and running leaders must survive that. The rule: *if the node has never accepted
+/// this client, a denial is final at once. Otherwise the denial becomes final after ``grace``.*
 struct Denial: Sendable {
     static let grace = Nanoseconds.seconds(30)
 
     private var wasAccepted = false
-    /// The distant future while the node does not deny.
+    /// When the denial becomes final; the distant future while the node is not rejecting this client.
     private(set) var finalAt = Instant.distantFuture
 
     mutating func recordAcceptance() {

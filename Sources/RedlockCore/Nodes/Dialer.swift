@@ -1,32 +1,39 @@
-/// One try to open a connection and identify its server.
+/// One attempt to open a connection and identify the server.
 struct Dial: Sendable {
     let id: ConnectionID
     let startedAt: Instant
-    /// The first error in answer to the handshake. It may explain why the rest is never answered.
+    /// The first error reply to the handshake. This error may explain why the rest of the handshake gets no reply.
     var error: String?
 }
 
-/// The dials to one node that are under way. Commands, confirmations and subscriptions all connect this way.
+/// The dials (connection attempts) to one node that are in progress. The command connection, primary checks and the
+/// subscription connection all use a dialer.
 ///
-/// A dial that hangs has two possible causes, and the client cannot tell them apart. If the server is slow, giving up wastes its work, and a
-/// fleet that repeats its TLS handshakes keeps it down. If the server has been replaced, only a fresh dial finds the successor. The rule:
-/// *a dial that exceeds the connect timeout is late, but stays open, the oldest for 30 s. A fresh dial may then begin beside it, and the first to
-/// reach a primary ends the others.*
+/// A dial that hangs has two possible causes, and the client cannot tell them apart:
 ///
-/// For example, a server hangs from 0 s, and dials begin at 1 s, 3 s and 5 s. If it resumes at 6 s, the dial from 1 s succeeds. If its
-/// address moves at 6 s instead, the dial from 7 s does.
+/// - The server is slow. Then the client should wait, because repeated TLS handshakes keep the server overloaded.
+/// - The server has been replaced. Then only a new dial finds the new server.
+///
+/// The rule: *when a dial exceeds the connect timeout, keep it open and allow a new dial in parallel. The first dial
+/// that reaches a primary cancels the others.* A dial that has exceeded the timeout is called *late*. The oldest dial
+/// stays open for up to 30 s.
+///
+/// For example, a server hangs from 0 s, and dials begin at 1 s, 3 s and 5 s. If the server resumes at 6 s, the dial
+/// from 1 s succeeds. If its address moves at 6 s instead, the dial from 7 s succeeds.
 struct Dialer: Sendable {
-    /// The most dials that are open at a time: the oldest, and the three latest. With only one beside a hung dial, a successor whose
-    /// handshake exceeds the connect timeout would not be reached.
+    /// The maximum number of open dials (connection attempts). The dialer keeps the oldest dial and the three newest. A
+    /// dial therefore stays open for several connect timeouts, so that even a new server with a slow handshake can be
+    /// reached.
     static let capacity = 4
 
     private let node: Int
     private var lastID: ConnectionID
-    /// Oldest first.
+    /// The open dials, oldest first.
     private var open: [Dial] = []
-    /// When the latest dial becomes late; nil if it is late already, or has ended.
+    /// When the newest dial exceeds the connect timeout; nil if that has already happened, or the dial has finished.
     private(set) var lateAt: Instant?
-    /// Whether the node's last response to a dial came late. If so, the next late dial is no sign of an outage.
+    /// Whether the node's last response to a dial came after the connect timeout. If so, the next slow dial is not
+    /// treated as an outage.
     private(set) var isSlow = false
     private var backoff = ReconnectBackoff()
     private(set) var retryAt = Instant.distantPast
@@ -36,7 +43,7 @@ struct Dialer: Sendable {
         lastID = ConnectionID(number: 0, role: role)
     }
 
-    /// When the oldest dial is given up.
+    /// When the oldest open dial must be cancelled; the distant future if no dial is open.
     func expiry(_ policy: Policy) -> Instant {
         open.isEmpty ? .distantFuture : open[0].startedAt + policy.silenceTimeout
     }
@@ -54,21 +61,22 @@ struct Dialer: Sendable {
         open[index].error = open[index].error ?? text
     }
 
-    /// Removes a dial that has been answered or refused; nil if it was given up before.
+    /// Removes and returns a dial that has succeeded or failed; nil if the dial was already cancelled.
     mutating func take(_ id: ConnectionID, at context: borrowing Context) -> Dial? {
         guard let index = open.firstIndex(where: { $0.id == id }) else { return nil }
         isSlow = open[index].startedAt + context.policy.dialTimeout(of: node) < context.now
         return remove(at: index)
     }
 
-    /// Returns the latest dial if it has become late by this instant. It stays open.
+    /// Marks the newest dial as late and returns it, if it has exceeded the connect timeout by `instant`. Each dial is
+    /// returned only once, and stays open.
     mutating func markLate(at instant: Instant) -> Dial? {
         guard let lateAt, lateAt <= instant else { return nil }
         self.lateAt = nil
         return open.last
     }
 
-    /// Call it at the ``expiry(_:)``.
+    /// Cancels the oldest dial. Call this when ``expiry(_:)`` is reached.
     mutating func endOldest(_ batch: inout Batch) {
         isSlow = false
         batch.directives.append(.endDial(node: node, remove(at: 0).id))
@@ -83,14 +91,15 @@ struct Dialer: Sendable {
         return open.remove(at: index)
     }
 
-    /// Sets ``retryAt`` after the failure of a dial. The pause counts from its start, so that a dial that has hung is repeated at once,
-    /// and does not cost a holder its time to reclaim.
+    /// Sets ``retryAt`` after a dial has failed. The backoff is measured from the start of that dial, so a dial that
+    /// hung is retried at once. This matters after a failover, when holders must reconnect quickly to reclaim their
+    /// keys.
     mutating func backOff(from start: Instant, at context: inout Context) {
         let delay = min(backoff.nextDelay(random: context.random()), context.policy.probeInterval)
         retryAt = max(start + delay, context.now)
     }
 
-    /// Sets ``retryAt`` after the end of a connection.
+    /// Sets ``retryAt`` after an open connection has closed.
     mutating func backOff(afterConnectionSince start: Instant, at context: inout Context) {
         backoff.recordConnection(lasting: context.now - start)
         backOff(from: context.now, at: &context)

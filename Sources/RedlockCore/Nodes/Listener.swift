@@ -1,9 +1,12 @@
-/// How waiters are notified of releases: a second connection to a node, subscribed to the channels of the resources that are waited for.
+/// A second connection to a node, which notifies waiters of releases. It subscribes to the channels of the resources
+/// that requests are waiting for.
 ///
 ///     idle → connecting → ready → backing off → connecting → …
 ///
-/// It is idle again when no request has waited for a while, or the node's connection for commands ends. It only makes attempts earlier.
-/// Nothing waits for it, and without it waiters poll. So it has one dial at a time, even if that is late.
+/// The listener returns to idle when no request has waited for a while, or when the node's command connection closes.
+///
+/// The listener is only an optimization: without notifications, waiters poll. Connecting is therefore not urgent, and
+/// the listener never starts a second dial in parallel with a slow one.
 struct Listener: Sendable {
     private enum State {
         case idle
@@ -15,11 +18,12 @@ struct Listener: Sendable {
     private let node: Int
     private var state = State.idle
     private var dialer: Dialer
-    /// Contentions whose subscription is not answered yet, oldest first.
+    /// The local queues whose subscription the node has not answered yet, oldest first.
     private var unanswered = Deque<LocalQueueID>()
-    /// When to subscribe again after the node has refused a subscription on this connection; nil if it has not.
+    /// When to retry after the node has refused a subscription on this connection; nil if none was refused.
     private var deniedUntil: Instant?
-    /// Whether a subscription was refused, or a connection has broken or come late, since the node last confirmed a subscription.
+    /// Whether notifications from this node are failing. Set when a subscription is refused, the connection breaks, or
+    /// a dial fails or times out. Cleared when the node confirms a subscription again.
     private(set) var isFailing = false
 
     init(node: Int) {
@@ -40,10 +44,12 @@ struct Listener: Sendable {
         }
     }
 
-    /// Leaves the listener idle if it is time for another dial.
+    /// Handles the timer that fires at ``deadline(_:)``. This method never reconnects: it leaves the listener idle, and
+    /// the caller then starts the new connection.
     mutating func handleTimer(_ batch: inout Batch) {
         if isReady {
-            // The permission may have been granted meanwhile.
+            // The node refused a subscription earlier. Try again now, because an operator may have granted the
+            // permission in the meantime.
             deniedUntil = nil
             batch.post(.listening, of: node)
         } else if dialer.markLate(at: batch.now) != nil {
@@ -69,19 +75,22 @@ struct Listener: Sendable {
         batch.post(.listening, of: node)
     }
 
-    /// Subscribes to the channels of a resource. False if there is no connection, or the node denies subscriptions.
+    /// Subscribes to the channels of a resource. Returns false if there is no connection, or the node denies
+    /// subscriptions.
     mutating func subscribe(to key: ResourceKey, for id: LocalQueueID, into batch: inout Batch) -> Bool {
         guard isReady, deniedUntil == nil else { return false }
         let names = key.names
         for (position, name) in names.enumerated() {
-            // Of several names, the last to be confirmed counts.
+            // A lock on several resources subscribes to one channel for each. Pass only the last channel's reply to the
+            // local queue, so that the queue gets one result for the whole lock.
             unanswered.append(position == names.count - 1 ? id : .none)
             batch.directives.append(.subscribe(key: name.bytes, node: node))
         }
         return true
     }
 
-    /// Returns the node's reason if it has refused a subscription.
+    /// Handles a message or a reply on the subscription connection. Returns the node's error text if a subscription was
+    /// refused.
     mutating func handlePush(_ push: Push, on id: ConnectionID, into batch: inout Batch) -> String? {
         guard case .ready(id, _) = state else { return nil }
         switch push {

@@ -1,10 +1,14 @@
-// What the client asks a connected node on its own behalf: its time (``ClockWatch``), its identity and record (a *probe*, for
-// ``DataLossTracker``), and whether a new connection reaches the same server (``PrimaryCheck``).
+// The three checks that the client runs on a connected node:
 //
-// The rule: *a check that is due goes out before the next vote, so its answer is known first. Without votes, the timer sends the checks,
-// but only while something depends on the server.* A stalled node gets no sample and no probe, which would only add to its load.
+// - A *clock sample* reads the server's time (``ClockWatch``).
+// - A *probe* reads the server's identity and data-loss marker (``DataLossTracker``).
+// - A ``PrimaryCheck`` tests whether a new connection reaches the same server.
 //
-// Everything here needs the state `connected`, so a method that disconnects must return at once.
+// The rule: *send a due check just before the next lock command, so that the check's reply arrives before the vote.
+// When there are no lock commands, a timer sends the checks, but only while the client depends on the server, for
+// example for a lease.* A stalled node gets no clock sample and no probe, which would only add to its load.
+//
+// All methods here require the state `connected`, so a method that disconnects must return at once.
 
 extension Node {
     private func isWatched(isHolding: Bool) -> Bool {
@@ -26,12 +30,14 @@ extension Node {
 
     mutating func sendChecks(before vote: PendingCommand.Content, into batch: inout Batch) {
         if sampleDeadline(batch.policy) <= batch.now { sampleClock(&batch) }
-        // A renewal that finds its key gone must know why, so it needs a more recent probe.
+        // Probe before a renewal, unless the last probe is very recent. If the renewal then finds its key missing, the
+        // probe's reply shows whether the node has lost data.
         probeIfDue(maximumAge: vote.command.isExtension ? Limits.probeIntervalOfRenewals : .forever, into: &batch)
         confirmIfDue(&batch)
     }
 
-    /// Takes the handshake of a new connection. The releases in the outbox go out before any command that may set a key.
+    /// Processes the handshake of a new connection, and sends the first commands. The releases in the outbox are sent
+    /// before any command that may set a key.
     mutating func sendOpeningCommands(after info: ServerInfo, askedAt: Instant, into batch: inout Batch) {
         let lastChange = trust.lossTracker.changeSeenAt
         let markerChange = observe(info, isHandshake: true, askedAt: askedAt, into: &batch)
@@ -45,7 +51,7 @@ extension Node {
         handleDataLoss(since: lastChange, into: &batch)
     }
 
-    /// Takes the answer if it is to a check.
+    /// Handles the reply to a clock sample, a probe or a write of the data-loss marker. Ignores other replies.
     mutating func handleCheck(_ sent: PendingCommand, answer: Answer, into batch: inout Batch) {
         switch sent.command.operation {
         case .ask(.clock):
@@ -73,7 +79,8 @@ extension Node {
         policy.watchesClocks && !inFlight.isStalled ? trust.clock.due : .distantFuture
     }
 
-    /// The order in wait queues needs the clock even if it is not watched.
+    /// Samples the node's clock if a sample is due, even if `watchesClocks` is off. The client needs the nodes' time to
+    /// order the entries in wait queues.
     mutating func sampleClockForOrder(_ batch: inout Batch) {
         if trust.clock.due <= batch.now { sampleClock(&batch) }
     }
@@ -103,7 +110,8 @@ extension Node {
         connection.probedAt = context.now - context.policy.probeInterval
     }
 
-    /// The connection ends if the server gives no locks, or if a proxy has led it to another server.
+    /// Handles the reply to a probe. Disconnects if the server can no longer grant locks, or if a proxy now routes the
+    /// connection to a different server.
     private mutating func handleProbe(_ answer: Answer, sentAt: Instant, into batch: inout Batch) {
         guard case .identity(let handshake) = answer else { return trust.primaryCheck.dropEvidence() }
         switch handshake.primary {
@@ -116,7 +124,8 @@ extension Node {
             let lastChange = trust.lossTracker.changeSeenAt
             let markerChange = observe(info, isHandshake: false, askedAt: sentAt, into: &batch)
             if !trust.needsPrimaryCheck(batch.policy) { trust.primaryCheck.confirm(at: sentAt) }
-            // If the write has failed, the next regular probe tries again.
+            // This probe may be the one that reads back a marker we have just written. In that case, do not write the
+            // marker again, even if it is missing. The next regular probe retries the write.
             let wasReadBack = exchange(&connection.isReadingBack, with: false)
             if let markerChange, !wasReadBack { writeMarker(markerChange, into: &batch) }
             handleDataLoss(since: lastChange, into: &batch)
@@ -132,14 +141,18 @@ extension Node {
         return markerChange
     }
 
-    /// Writes the record and reads it back, because another client may have been first.
+    /// Writes the data-loss marker and reads it back, because another client may have written a marker first.
     private mutating func writeMarker(_ change: Command, into batch: inout Batch) {
         connection.isReadingBack = true
         send(change, into: &batch)
         send(Command(asking: .identity), into: &batch)
     }
 
-    /// Acts on a loss of data, if a handshake or a probe has just shown one. Releases go first, because their keys may block reclaims.
+    /// Reacts to a data loss, if the last handshake or probe has revealed one. First resends the recent writes, and
+    /// then tells the holders to reclaim their keys.
+    ///
+    /// The order matters. The data loss may have undone a release, and the old key would then block the current
+    /// holder's reclaim.
     private mutating func handleDataLoss(since lastChange: Instant, into batch: inout Batch) {
         guard batch.policy.quarantines, lastChange < trust.lossTracker.changeSeenAt else { return }
         resend(outbox.takeAnswered(), into: &batch)
@@ -147,13 +160,16 @@ extension Node {
     }
 }
 
-// MARK: - Confirmations
+// MARK: - Primary checks
 
 extension Node {
-    /// From when a new connection that answers shows that the open one is dead, as it is after a NAT has dropped it.
+    /// When the open connection will have been silent for too long. If a dial starts after this time and succeeds, the
+    /// client replaces the connection: the server is alive, so the connection must be dead (for example, dropped by a
+    /// NAT).
     private func replaceableFrom(_ policy: Policy) -> Instant {
         guard inFlight.isStalled else { return .distantFuture }
-        // If even the opening commands are unanswered, the server is probably slow, and another connection would only add to its load.
+        // Wait longer if this connection is new and its first commands are still unanswered. The server is then
+        // probably just slow, and another connection would only add to its load.
         let isOpening = inFlight.waitingSince == connection.openedAt
         let allowance = isOpening ? policy.quorumWait : inFlight.usualDelay(policy)
         return inFlight.silentSince + max(policy.silenceBeforeReplacement(of: index), allowance)
@@ -163,7 +179,8 @@ extension Node {
         guard dialer.lateAt == nil else { return .distantFuture }
         let forReplacement = trust.primaryCheck.due(from: replaceableFrom(policy), policy: policy)
         guard trust.needsPrimaryCheck(policy) else { return forReplacement }
-        // However slow the server is, a holder must find its successor within the quarantine.
+        // Give a slow server extra time to reply before dialing again. `latest` limits this wait, because the server
+        // may have been replaced in a failover. A holder must then reach the new primary before the quarantine ends.
         let latest = inFlight.lastAnswerAt + policy.times.reaction * 2 / 3
         let overdueAt = max(
             inFlight.waitingSince + policy.dialSpacing, min(inFlight.waitingSince + inFlight.usualDelay(policy), latest)
@@ -175,13 +192,17 @@ extension Node {
         if primaryCheckDeadline(batch.policy) <= batch.now { dialer.dial(&batch) }
     }
 
-    /// Takes a dial that has reached a primary. It confirms the open connection, unless that is dead or leads to another server.
+    /// Completes a primary check whose dial has reached a primary. Closes the open connection if it is dead or leads to
+    /// a different server. Otherwise confirms that the connected server is still the primary.
     mutating func confirmOrDisconnect(by dial: Dial, info: ServerInfo, into batch: inout Batch) {
         guard let seen = trust.lossTracker.seen else { return }
-        // A dial to PostgreSQL reads no record, so only the name tells a copy from the original.
+        // A copy of a PostgreSQL server can look like the original here, because a dial to PostgreSQL does not read the
+        // data-loss marker. So compare the server names too.
         let isSameProcess = info.name == nil || seen.name == nil || info.name == seen.name
         guard isSameProcess, trust.lossTracker.isUnchanged(info) else {
-            // If the address ever leads back to the old server, that must not look as if it had seen all locks.
+            // If another server has taken over, invalidate the data-loss marker on the old server, which will miss all
+            // locks granted from now on. If the old server ever becomes the primary again, clients see the invalid
+            // marker and treat the server as having lost data.
             let isDeposed = info.incarnation != seen.incarnation
             if isDeposed {
                 send(Command(marker: DataLossMarker.deposed.description, insteadOf: seen.marker), into: &batch)
@@ -196,8 +217,13 @@ extension Node {
         forgetFailedPrimaryChecks(at: batch.context)
     }
 
-    /// The open connection stays, because it carries releases. The queued commands fail, unless the answer to a probe can confirm the
-    /// server, or the server is so slow that the next dial may well succeed.
+    /// Handles a primary check that could not open a new connection. The existing connection stays open, because
+    /// releases still use it.
+    ///
+    /// The commands that are waiting for the check fail, except in two cases:
+    ///
+    /// - The server is just slow, so the next dial may succeed.
+    /// - A probe on the existing connection can still confirm the primary.
     mutating func failPrimaryCheck(reason: String, isDenied: Bool, into batch: inout Batch) {
         let isSlow = inFlight.isStalled || inFlight.lastDelay > batch.policy.nodeTimeout
         guard !queued.isEmpty, !isSlow else { return }

@@ -1,37 +1,44 @@
-// Which commands a node is sent, and what follows from its answers.
+// Sending commands to one node, and handling the node's replies.
 
 extension Node {
     enum Submission: Hashable, Sendable {
-        /// Send it now.
+        /// The caller must send the command now.
         case send
-        /// It is sent when the connection is ready and confirmed.
+        /// The command will be sent when the connection is open and the server is confirmed as the primary.
         case queued
-        /// A release that gets no vote: it waits in the ``Outbox``, or is needless.
+        /// The command is a release that is not sent now: it either waits in the ``Outbox`` or is unnecessary.
         case notAsked
-        /// It was not sent. Only a command that has `timedOut` behind a stall is sent later, when the stall has ended.
+        /// The command was not sent, and this failure is the node's vote. A command that fails with `timedOut` stays
+        /// queued, and is sent when the node has caught up.
         case failed(Vote.Failure)
     }
 
     var waitingCount: Int { queued.count + inFlight.count }
 
-    /// A slow link must not cost leases. So releases, which are sent whatever the limit, do not count against renewals. Nor does a lowered
-    /// limit apply to them: it would let a process renew only a few leases in each round trip.
+    /// Whether the node has reached its limit on commands in flight.
+    ///
+    /// The test is less strict for a renewal, so that a slow connection does not cause lost leases:
+    ///
+    /// - Releases in flight are not counted, because they are sent regardless of the limit.
+    /// - If the limit has dropped below its initial size, the initial size applies. A lower limit would allow only a
+    ///   few renewals per round trip.
     func isFull(forRenewal: Bool) -> Bool {
         guard forRenewal else { return waitingCount >= limit.size }
         return waitingCount - inFlight.releases >= max(limit.size, limit.limits.lowerBound)
     }
 
-    /// The vote of a node that has no connection.
+    /// The failure to report as the node's vote while there is no connection.
     var unreachable: Vote.Failure { .unreachable(downtime?.reason ?? "not connected") }
 
-    /// Whether the node has just lost data.
+    /// Whether the node lost data so recently that holders may still be reclaiming their keys.
     func awaitsReclaims(at context: borrowing Context) -> Bool {
         context.now < trust.lossTracker.changeSeenAt + context.policy.times.reaction
     }
 
-    /// Decides whether a command of a broadcast is sent, queued or refused.
+    /// Decides whether to send, queue or refuse a command on this node.
     ///
-    /// A connected node never queues a repair, so that it delays nothing else, and a lease that ends meanwhile has nothing to take back.
+    /// While the node is connected, a repair is either sent or refused, never queued. A queued repair could delay other
+    /// commands, and would have to be removed when its lease ends.
     mutating func submit(_ pending: PendingCommand, into batch: inout Batch) -> Submission {
         let content = pending.content
         guard !content.command.isRelease else { return submitRelease(pending, into: &batch) }
@@ -45,9 +52,10 @@ extension Node {
         case .down: return .failed(unreachable)
         case .starting: return enqueue(pending)
         case .stalled, .silent:
-            // An acquire would use up the time of its attempt in the queue.
+            // The node is stalled. Fail an acquire at once, because the attempt would run out of time in the queue.
             if content.command.isAcquire || content.isOptionalRepair { return .failed(.stalled) }
-            // A reclaim must arrive within the quarantine.
+            // Queue the command until the stalled node catches up. Only a reclaim is sent at once, because it must
+            // arrive before the node's quarantine ends.
             guard isRepair else {
                 queued.append(pending)
                 _ = queued.markLate()
@@ -68,11 +76,15 @@ extension Node {
         return .queued
     }
 
-    /// A release follows its SET on the same connection, so it need not wait for the answer to the SET. No limit applies to releases:
-    /// each other command has one release at most, and must have it.
+    /// Submits a release. A release can be sent before its SET is answered, because the connection delivers commands in
+    /// order.
+    ///
+    /// A release must not be lost, so it is accepted even if the node is overloaded. Releases cannot pile up without
+    /// limit, because a command leads to at most one release.
     private mutating func submitRelease(_ release: PendingCommand, into batch: inout Batch) -> Submission {
-        // The release of a failed attempt that never left this client would only add to the load of a slow server. It is needed only
-        // to remove the queue entry of an earlier attempt.
+        // If a failed attempt never sent its acquire to this node, there is no key to delete, so skip the release. But
+        // do not skip a release that also removes the request from the node's wait queue. An earlier attempt may have
+        // added the request to that queue.
         let onlyUndoesAttempt = release.purpose == .none && release.command.entry?.leavesQueue != true
         let wasUnsent = queued.takeUnsentOwner(release.command.ownerID)
         if wasUnsent, onlyUndoesAttempt { return .notAsked }
@@ -84,12 +96,14 @@ extension Node {
         return .send
     }
 
-    /// Sends the queued commands that the last confirmation covers, unless the node is stalled.
+    /// Sends the queued commands in order, and stops at the first one that needs a newer ``PrimaryCheck``. Sends
+    /// nothing while the node is stalled.
     ///
-    /// - Parameter isWanted: Whether a command is still of use.
+    /// - Parameter isWanted: Whether a command is still needed.
     mutating func sendQueued(isWanted: (Purpose) -> Bool, into batch: inout Batch) {
         guard !queued.isEmpty, isConnected, !inFlight.isStalled else { return }
-        // On a slow node, the last confirmation may be too old by the time of the answers.
+        // If a probe is due, send it first. On a slow node, the last primary check may be too old by the time the votes
+        // arrive. The probe's reply arrives before the votes, and can confirm the primary again.
         probeIfDue(into: &batch)
         while !queued.isEmpty, trust.isConfirmed(at: queued.since, policy: batch.policy) {
             let (pending, wasLate) = queued.removeFirst()
@@ -110,7 +124,7 @@ extension Node {
         batch.directives.append(.send(content.command, to: index))
     }
 
-    /// Ends commands that get no answer in time.
+    /// Reports a failure for each of the commands, and stops their broadcasts from waiting for this node.
     func fail(_ commands: [PendingCommand], with failure: Vote.Failure, into batch: inout Batch) {
         for command in commands {
             batch.endPart(of: command.broadcast, on: index)
@@ -133,10 +147,12 @@ extension Node {
 // MARK: - Answers
 
 extension Node {
-    /// Matches an answer with the oldest command in flight, and returns that command and its vote; nil if there is no vote to count.
+    /// Matches a reply with the oldest command in flight. Returns that command and the node's vote; nil if there is no
+    /// vote to count.
     ///
-    /// - Parameter isWanted: Whether a command that has to be sent again is still of use. If not, it could come after its own
-    ///   release: an acquire would leave a key, and the answer to a renewal would look like a lost key.
+    /// - Parameter isWanted: Whether a command is still needed. After a NOSCRIPT error, only a needed command is
+    ///   resent. An obsolete command could arrive after the lock's release: an acquire would leave a key behind, and a
+    ///   renewal would report a lost key.
     mutating func handleAnswer(
         _ answer: Answer, on id: ConnectionID, isWanted: (Purpose) -> Bool, into batch: inout Batch
     )
@@ -169,7 +185,8 @@ extension Node {
             if batch.isShuttingDown { hurryProbe(at: batch.context) }
         }
         if case .failed(let error) = answer, error.kind == .replica, !sent.purpose.isAdminRequest {
-            // The vote comes after the end of the connection, so that its request waits for the reconnect.
+            // The server has become a replica. Disconnect before reporting the failure, so that the request sees the
+            // node as reconnecting and waits for it.
             disconnect(reason: Handshake.replica, kind: .turnedAway, into: &batch)
             batch.post(.failed(sent.purpose, error.failure), of: index)
             return nil
@@ -189,14 +206,17 @@ extension Node {
         for write in writes { send(write, into: &batch) }
     }
 
-    /// Repeated releases would only add to the load of a stalled node.
+    /// When to retry releases from the outbox. Retries are suspended while the node is stalled, because they would only
+    /// add to its load.
     var retryDeadline: Instant { inFlight.isStalled ? .distantFuture : outbox.nextRetry }
 
-    /// Whether the node is about to get a write that a shutdown should wait for, if it can wait until `end`.
+    /// Whether a shutdown with the deadline `end` should wait for this node, because a write is still being delivered
+    /// or replicated.
     func isDelivering(by end: Instant, at context: borrowing Context) -> Bool {
         if outbox.unreplicatedUntil != nil { return true }
         guard isConnected else { return outbox.hasUnanswered && downtime?.hasFailedDial == false }
-        // A pipelined link has already written its commands to the socket.
+        // A transport without pipelining may still hold unsent writes, so the shutdown must wait for them. A pipelined
+        // transport flushes all commands to the socket before it closes, so no wait is needed there.
         let isHeldBack =
             !context.policy.stores[index].isPipelined && inFlight.hasUnawaitedWrites(includingLate: true)
         return isHeldBack && availability(at: context).expectedBy < .distantFuture || retryDeadline < end

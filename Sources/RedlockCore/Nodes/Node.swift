@@ -1,4 +1,4 @@
-/// One node, as this client knows it: a state machine.
+/// The state machine for this client's connection to one node.
 ///
 ///     idle ──▶ starting ─────── a dial answers ──────▶ connected
 ///                 │                                     ▲    │
@@ -6,27 +6,33 @@
 ///                 │ fails or is late                    │    ▼ or no longer the primary
 ///                 └──────────────────────────────────▶ disconnected
 ///
-/// A shutdown ends the connection and the dials, and no input follows it. Only this file changes the state. ``availability(for:at:)`` says what a state means
-/// for requests, the backlog and `health`. The ``Dialer`` is beside the state, because a connected node is dialled too.
+/// A *dial* is an attempt to connect. A shutdown closes the connection and cancels the dials, and the node gets no
+/// input after that. Requests, the backlog and `health` see the state through ``availability(for:at:)``.
 ///
-/// The two files beside this one work within a state: Node+Commands.swift sends commands and takes their answers, and Node+Checks.swift
-/// checks the server's identity and clock. ``NodeTrust`` is independent of the state, because a quarantine outlives connections.
+/// Only this file changes the state. Node+Commands.swift sends commands and handles their replies, and
+/// Node+Checks.swift checks the server's identity and clock.
+///
+/// Two parts are stored outside the state:
+///
+/// - The ``Dialer``, because primary checks dial even while the node is connected.
+/// - ``NodeTrust``, because a quarantine outlives connections.
 struct Node: Sendable {
     enum State: Sendable {
         case idle
-        /// Commands wait for the first dial of this process.
+        /// The first dial to the node is in progress. Commands are queued until it finishes.
         case starting(until: Instant)
         case connected(OpenConnection)
         case disconnected(Downtime)
     }
 
-    /// The time from the end of a connection, or from the failure of the first dial, until the next connection.
+    /// A period without a connection. It starts when a connection closes or the first dial fails, and lasts until the
+    /// next connection opens.
     struct Downtime: Sendable {
-        /// The latest failure.
+        /// The error message of the latest failure.
         let reason: String
         let kind: Outage
         let hasFailedDial: Bool
-        /// Until when requests wait for the node.
+        /// The time until which requests wait for the node to reconnect.
         let expectedBack: Instant
     }
 
@@ -34,7 +40,8 @@ struct Node: Sendable {
     private(set) var state = State.idle
     var dialer: Dialer
 
-    /// These two end with the connection. They are not in its payload, because every vote changes them, and Swift would copy the payload.
+    /// `inFlight` and `slowPeriod` belong to the current connection, and are reset when it closes. They are stored here
+    /// for speed: inside the state enum, Swift would copy the whole ``OpenConnection`` on every vote.
     var inFlight = CommandsInFlight()
     var slowPeriod = SlowPeriod()
 
@@ -43,7 +50,8 @@ struct Node: Sendable {
     var outbox = Outbox()
     var limit: InFlightLimit
     var listener: Listener
-    /// A node may accept a connection, and still deny the acquires on it.
+    /// Denied connections and denied acquires are tracked separately, because a node may accept the connection and
+    /// still deny acquires.
     var connectionDenial = Denial()
     var acquireDenial = Denial()
 
@@ -59,7 +67,7 @@ struct Node: Sendable {
 
     var connectionID: ConnectionID? { if case .connected(let connection) = state { connection.id } else { nil } }
 
-    /// The payload of ``State/connected(_:)``. It is an error to use it in another state.
+    /// The payload of ``State/connected(_:)``. Accessing this property in any other state traps.
     var connection: OpenConnection {
         get {
             guard case .connected(let connection) = state else { preconditionFailure("the node is not connected") }
@@ -77,39 +85,46 @@ struct Node: Sendable {
 // MARK: - Availability
 
 extension Node {
-    /// What a node can do for a lock, now and soon.
+    /// Whether a node can vote now, and if not, when it is expected to vote again.
     struct Availability: Equatable, Sendable {
         enum Status: Equatable, Sendable {
-            /// The node answers in time. A vote may still have to wait for a ``PrimaryCheck``.
+            /// The node replies in time. A command may still have to wait for a ``PrimaryCheck``.
             case ready
-            /// Commands wait for the first dial of this process.
+            /// The first dial to the node is in progress. Commands are queued until it finishes.
             case starting
-            /// The node has late commands. Attempts leave it out, and other votes wait until it has caught up.
+            /// Commands to the node have timed out. Attempts skip the node, and other commands are queued until it has
+            /// caught up.
             case stalled
-            /// The node is stalled, and has not answered anything for the whole patience.
+            /// The node is stalled, and has sent no reply at all for the whole late-reply timeout.
             case silent
-            /// Votes fail at once. That includes a redial, which may hang: an attempt that waited for it would keep its keys on the
-            /// other nodes meanwhile.
+            /// The node is not connected, so commands fail at once. Waiting for a reconnect could take long, and the
+            /// attempt's keys on the other nodes would block other clients for that time.
             case down
-            /// Votes fail at once, because the server has its vote under another name.
+            /// The node leads to the same server as another node, so it has no vote (see ``Alias``). Commands fail at
+            /// once.
             case alias
         }
 
         let status: Status
-        /// Until when requests wait for the node. It is the distant past if nothing holds the node up, and the distant future if
-        /// requests have given up.
+        /// The time until which requests wait for the node's outage to end. There are two special values:
+        ///
+        /// - The distant past: there is no outage.
+        /// - The distant future: requests have given up waiting for the node.
         let expectedBy: Instant
-        /// See ``NodeTrust/grantsCountFrom(for:at:)``.
+        /// The end of the node's quarantine; see ``NodeTrust/grantsCountFrom(for:at:)``.
         let trustedFrom: Instant
 
-        /// From when a request expects the node to grant, if it can wait until `limit`. An outage may end at any moment, so it is worth a
-        /// part of the wait. A quarantine never ends early.
+        /// The earliest time at which the node is expected to grant locks again, after any outage and quarantine.
+        ///
+        /// - Parameter limit: The time until which the request can wait. An outage may end at any moment, so it is
+        ///   assumed to be over by then. A quarantine has a fixed end, which may be later than `limit`.
         func grantsFrom(waitingUntil limit: Instant) -> Instant {
             expectedBy == .distantFuture ? expectedBy : max(min(expectedBy, limit), trustedFrom)
         }
     }
 
-    /// Inlined, because every vote needs it, and a call copies the whole node.
+    /// Returns the node's current availability. Inlined, because this runs for every vote, and a call would copy the
+    /// whole node.
     @inline(__always)
     func availability(for workload: Workload = .request, at context: borrowing Context) -> Availability {
         let trustedFrom = trust.grantsCountFrom(for: workload, at: context)
@@ -130,7 +145,8 @@ extension Node {
             return result(.alias, expectedBy: .distantFuture)
         case .connected(let connection):
             let outageStart = connection.unconfirmedSince ?? inFlight.outageStart(context.policy)
-            // On a SQL server, commands wait for a confirmation beyond the connect timeout.
+            // Queued commands may be waiting for a slow primary check on a SQL server. If they have waited longer than
+            // the connect timeout, report an outage. Requests then keep waiting until the check's dial times out.
             let primaryCheckEnd = queued.since + context.policy.connectTimeout < now ? dialer.lateAt : nil
             let end = outageStart.map { $0 + context.policy.outageWindow } ?? primaryCheckEnd
             guard inFlight.isStalled else { return result(.ready, expectedBy: end) }
@@ -139,8 +155,11 @@ extension Node {
         }
     }
 
-    /// Sends what an input has made possible, and announces a change of the availability for jobs. They have the longest quarantine, so
-    /// their availability shows every change.
+    /// Runs after every input. Sends the queued commands that are ready, and sets a flag if the node's availability has
+    /// changed.
+    ///
+    /// The comparison uses ``Workload/longestJob``, whose quarantine ends last. With another workload, it would miss
+    /// changes that affect only a longer quarantine.
     mutating func finishInput(
         availabilityBefore before: Availability, isWanted: (Purpose) -> Bool, into batch: inout Batch
     ) {
@@ -152,14 +171,15 @@ extension Node {
 // MARK: - Connecting
 
 extension Node {
-    /// idle → starting
+    /// Starts the first dial (idle → starting).
     mutating func start(_ batch: inout Batch) {
         guard case .idle = state else { return }
         state = .starting(until: batch.now + batch.policy.dialTimeout(of: index))
         dialer.dial(&batch)
     }
 
-    /// Takes the handshake of any of the node's dials. Those that were given up are ignored.
+    /// Handles the handshake of any dial to this node, including the listener's. Dials that were already cancelled are
+    /// ignored.
     mutating func handleHandshake(_ handshake: Handshake, on id: ConnectionID, into batch: inout Batch) {
         guard let dial = dialer.take(id, at: batch.context) else {
             return listener.handleHandshake(on: id, into: &batch)
@@ -170,10 +190,11 @@ extension Node {
                 of: dial, reason: error.text, kind: error.kind == .replica ? .turnedAway : .denied, into: &batch)
         case .success(let info):
             dialer.endAll(&batch)
-            // Dials end whenever a connection begins or ends, so this one began in the present state.
+            // A node that is connected now was already connected when this dial started, so the dial is a primary
+            // check. (All dials are cancelled whenever a connection opens or closes.)
             let canSelect = !isConnected || batch.policy.stores[index].canSelectAnyDial
             if isConnected { confirmOrDisconnect(by: dial, info: info, into: &batch) }
-            // A dial that is not selected is closed below.
+            // If this dial cannot become the command connection, leave the switch, and close the dial below.
             guard canSelect, !isConnected else { break }
             guard let permission = info.missingPermission, batch.policy.quarantines else {
                 return select(dial, info: info, into: &batch)
@@ -184,17 +205,19 @@ extension Node {
         batch.directives.append(.endDial(node: index, id))
     }
 
-    /// starting or disconnected → connected
+    /// Makes the dial the node's command connection (starting or disconnected → connected).
     private mutating func select(_ dial: Dial, info: ServerInfo, into batch: inout Batch) {
         batch.directives.append(.select(node: index, dial.id))
         state = .connected(OpenConnection(dial, at: batch.now))
         connectionDenial.recordAcceptance()
         batch.report(.connected(node: index))
-        // The server may have described itself long before its answer arrived.
+        // Use the start of the dial as the timestamp of the server info, because the server may have produced the info
+        // long before the reply arrived.
         sendOpeningCommands(after: info, askedAt: dial.startedAt + info.lookupTime, into: &batch)
     }
 
-    /// A late dial counts as failed although it stays open, unless the node is known to answer dials late.
+    /// Handles a dial that has exceeded the connect timeout. The dial stays open, but is treated as failed, unless the
+    /// node is known to be slow to connect.
     private mutating func handleLate(_ dial: Dial, into batch: inout Batch) {
         guard !dialer.isSlow else {
             trust.primaryCheck.recordDial(at: dial.startedAt)
@@ -204,13 +227,15 @@ extension Node {
         handleFailure(of: dial, reason: reason, kind: dial.error == nil ? .unreachable : .turnedAway, into: &batch)
     }
 
-    /// starting or disconnected → disconnected. An open connection stays.
+    /// Handles a failed dial (starting or disconnected → disconnected). If the node is connected, only the primary
+    /// check fails, and the connection stays open.
     private mutating func handleFailure(of dial: Dial, reason: String, kind: Outage, into batch: inout Batch) {
         trust.primaryCheck.recordDial(at: dial.startedAt)
         guard !isConnected else { return failPrimaryCheck(reason: reason, isDenied: kind == .denied, into: &batch) }
         fail(queued.removeAll(), with: .unreachable(reason), into: &batch)
         dialer.backOff(from: dial.startedAt, at: &batch.context)
-        // A node that was never reached may have been down for long, unless it is starting, or hangs and cannot answer the handshake.
+        // Requests wait for this node if it was reached before, is starting up, or hangs during the handshake.
+        // Otherwise they do not wait, because the node may have been down for a long time.
         let isLate = dial.startedAt + batch.policy.dialTimeout(of: index) <= batch.now
         let isExpected = trust.lossTracker.seen != nil || kind == .notReady || isLate
         let end = downtime?.expectedBack ?? dial.startedAt + batch.policy.outageWindow
@@ -221,7 +246,7 @@ extension Node {
 // MARK: - Disconnecting
 
 extension Node {
-    /// Takes the end of any of the node's connections and dials.
+    /// Handles a closed connection or a failed dial, whether for commands or for subscriptions.
     mutating func handleDisconnect(of id: ConnectionID, reason: String, kind: Outage, into batch: inout Batch) {
         if id == connectionID {
             endConnection(reason: reason, kind: kind, into: &batch)
@@ -249,9 +274,9 @@ extension Node {
         state = .disconnected(Downtime(reason: reason, kind: kind, hasFailedDial: !isConnected, expectedBack: end))
     }
 
-    /// connected → disconnected
+    /// Cleans up after the command connection has closed (connected → disconnected).
     private mutating func endConnection(reason: String, kind: Outage, into batch: inout Batch) {
-        // The cause may have ended the other connections too, and nothing would show that.
+        // Close the dials and the subscription connection too, because the same fault may have broken them silently.
         dialer.endAll(&batch)
         listener.stop(&batch)
         dialer.backOff(afterConnectionSince: connection.openedAt, at: &batch.context)
@@ -268,9 +293,10 @@ extension Node {
         fail(unanswered + queued.removeAll(), with: .connectionLost(reason), into: &batch)
     }
 
-    /// Ends the connection and the dials for good. Unanswered commands fail.
+    /// Closes the connection and cancels the dials permanently. Commands without a reply fail.
     mutating func close(_ batch: inout Batch) {
-        // If the server lacks their script, nobody will be there to send them again.
+        // Resend the unanswered releases with the full script source. If the server has not cached the script, the
+        // originals fail with NOSCRIPT, and this client cannot retry them after it has shut down.
         for pending in inFlight.commands
         where pending.command.isRelease && pending.command.scriptMode != .source {
             batch.directives.append(.send(pending.content.withScriptSource.command, to: index))
@@ -287,7 +313,8 @@ extension Node {
 extension Node {
     /// When the node next needs ``handleNextDue(isHolding:receivedUntil:into:)``.
     ///
-    /// - Parameter isHolding: Whether this client holds a lease. If so, the server is checked although no vote is being sent.
+    /// - Parameter isHolding: Whether this client holds a lease. If so, the server is checked periodically, even while
+    ///   no lock commands are sent.
     func deadline(isHolding: Bool, policy: Policy) -> Instant {
         let ofDials = min(dialer.lateAt ?? .distantFuture, dialer.expiry(policy))
         let inAnyState = min(ofDials, min(trust.deadline, outbox.unreplicatedUntil ?? .distantFuture))
@@ -301,9 +328,11 @@ extension Node {
         }
     }
 
-    /// Does one thing that is due, so that its consequences are known before the next. Returns false if nothing is left.
+    /// Handles one due timer, so that the caller can process the effects before the next one. Returns false if nothing
+    /// more is due.
     ///
-    /// - Parameter receivedUntil: Answers that arrived after this instant may be unread, so nothing later counts as timed out.
+    /// - Parameter receivedUntil: The time up to which replies have been read. A command with a later deadline does not
+    ///   time out yet, because its reply may have arrived and still be unread.
     mutating func handleNextDue(isHolding: Bool, receivedUntil: Instant, into batch: inout Batch) -> Bool {
         if let end = outbox.unreplicatedUntil, end <= batch.now { outbox.unreplicatedUntil = nil }
         if trust.endQuarantineIfOver(at: batch.now) { batch.report(.quarantineOver(node: index)) }

@@ -1,21 +1,24 @@
-/// The part of the engine that knows the nodes. It passes each input to its ``Node``, and answers the questions that concern several.
+/// The part of the engine that manages the nodes. It routes each input to the right ``Node``, and answers queries that
+/// involve several nodes.
 ///
-/// In: events of links, and commands to send. Out: votes and ``Event``. It knows no request and no waiter, and is handed no
-/// other part. Its state is private to this file.
+/// The inputs are transport events and commands to send. The outputs are votes and ``Event`` values. This type has no
+/// access to sessions, waiters or any other part of the engine, and its state is private to this file.
 struct Nodes: Sendable {
-    /// What the other parts must learn about a node.
+    /// An event on a node that the other parts of the engine must handle.
     enum Event: Sendable {
-        /// A command is late, or gets no answer.
+        /// A command has timed out, or will get no reply.
         case failed(Purpose, Vote.Failure)
-        /// A queued acquire that was late has been sent.
+        /// An acquire was reported as timed out while it waited in the node's queue. The acquire has now been sent
+        /// after all, so its vote is pending again.
         case pendingAgain(Purpose)
-        /// Its keys may end this much too early: by a gain of its clock, or by `forever` after a loss of data.
+        /// The node's clock has jumped ahead, so its keys may expire early by this amount. A data loss is reported with
+        /// the amount `forever`.
         case keysShortened(by: Nanoseconds)
-        /// It takes subscriptions from now on.
+        /// The node now accepts subscriptions.
         case listening
-        /// All subscriptions on it have ended.
+        /// All subscriptions on the node were lost.
         case subscriptionsLost
-        /// Notifications from it cannot be relied on from now on; see ``Listener/isFailing``.
+        /// The node's notifications are no longer reliable; see ``Listener/isFailing``.
         case listenerFailed
         case subscription(LocalQueueID?, isConfirmed: Bool)
         case received(Channel.Message, ResourceKey)
@@ -23,13 +26,13 @@ struct Nodes: Sendable {
 
     let all: NodeSet
     private var nodes: [Node]
-    /// When the last loss of data on any node was noticed. Every vote reads it.
+    /// When the latest data loss on any node was noticed. Cached here, because every vote needs this value.
     private var lastLossAt = Instant.distantPast
     private(set) var wantsSubscriptions = false
-    /// When the subscription connections are closed because nobody uses them.
+    /// When to close the subscription connections because they are unused.
     private var listenersCloseAt = Instant.distantFuture
     private var broadcasts: UInt64 = 0
-    /// The commands of all broadcasts, to each node.
+    /// The total number of commands in all broadcasts so far, counted once per node.
     private(set) var commands = 0
 
     init(_ nodes: [Node]) {
@@ -37,9 +40,9 @@ struct Nodes: Sendable {
         self.nodes = nodes
     }
 
-    /// Passes an input to a node, and does what may follow from any input.
+    /// Passes an input to a node, and then updates aliases, queued commands, the listener and the recovery time.
     ///
-    /// - Parameter isWanted: Whether a command that was queued is still of use.
+    /// - Parameter isWanted: Whether a queued command is still needed.
     mutating func update<Result>(
         _ node: Int, isWanted: (Purpose) -> Bool, in batch: inout Batch, by input: (inout Node, inout Batch) -> Result
     ) -> Result {
@@ -60,11 +63,14 @@ struct Nodes: Sendable {
         return result
     }
 
-    /// Sends a command to the nodes that can be asked. Returns the votes of the others. The caller counts those once all
-    /// nodes have been asked, so that no decision comes before a send.
+    /// Sends a command to the target nodes. Returns the nodes that were asked, and the nodes that failed at once. The
+    /// caller counts those failures as votes after this call, so that a round is not decided before all its commands
+    /// are sent.
     ///
-    /// A release is kept for nodes that cannot be reached. They are neither asked nor failed. A node that queues the command behind a
-    /// stall counts as failed, although it is sent the command later.
+    /// There are two special cases:
+    ///
+    /// - A release for an unreachable node is kept in the outbox. That node is in neither `asked` nor `failed`.
+    /// - A stalled node is in `failed`, even if it queues the command to send it later.
     @discardableResult
     mutating func broadcast(
         _ command: Command, to targets: NodeSet, purpose: Purpose, for workload: Workload = .request,
@@ -101,7 +107,7 @@ extension Nodes {
         all.filter { nodes[$0].availability(at: context).status == .ready }
     }
 
-    /// The nodes that answer, however slowly, and whose grants count at this instant.
+    /// The nodes that are replying, even if slowly, and that are out of quarantine at `instant`.
     func voting(by instant: Instant, at context: borrowing Context) -> NodeSet {
         all.filter {
             let availability = nodes[$0].availability(at: context)
@@ -109,8 +115,8 @@ extension Nodes {
         }
     }
 
-    /// When an attempt can win again, after reconnects, quarantines and recoveries. It is now if one can, or if no end is expected
-    /// by the limit.
+    /// The earliest time at which enough nodes are expected to be able to grant a lock. Returns the current time if
+    /// there is no outage, or if the outage is expected to last beyond `limit`.
     func outageEnd(for workload: Workload, limit: Instant, at context: borrowing Context) -> Instant {
         func grantsFrom(_ node: Int) -> Instant {
             nodes[node].availability(for: workload, at: context).grantsFrom(waitingUntil: limit)
@@ -129,17 +135,22 @@ extension Nodes {
         return changes.filter { $0 <= limit && canWin(at: $0) }.min() ?? context.now
     }
 
-    /// Whether a quarantine, or for a job a recovery, has lasted beyond this instant.
+    /// Whether any node has been in quarantine since `instant`. For a job, also true if any node has been recovering
+    /// from a data loss since then.
     func hasHadQuarantine(since instant: Instant, for workload: Workload, policy: Policy) -> Bool {
         (workload.isJob && instant < recoveryEnd(for: workload, policy: policy))
             || all.contains { quarantine(of: $0, for: workload, at: instant, policy: policy) != nil }
     }
 
-    /// Whether an attempt or a renewal may begin: a quorum is below its in-flight limits, or waiting would not help.
-    /// So a slow minority does not set the pace, and an outage is reported at once.
+    /// Whether the nodes have capacity for another attempt or renewal. True in either of two cases:
+    ///
+    /// - A quorum of nodes is below the in-flight limit. A slow minority therefore does not limit throughput.
+    /// - Fewer than a quorum are up. The attempt then begins and reports the outage at once.
     ///
     /// - Parameters:
-    ///   - waitsForStalled: Whether to wait for stalled and unconfirmed nodes even if no node is full. Otherwise one stall would fail a whole backlog.
+    ///   - waitsForStalled: If true, a node also counts as busy while it is stalled or waits for a primary check. The
+    ///     backlog then waits for a stall to end, instead of failing all its requests. If false, stalls are ignored
+    ///     while every node is below its limit.
     ///   - isRenewal: See ``Node/isFull(forRenewal:)``.
     func hasCapacity(at context: borrowing Context, waitsForStalled: Bool, isRenewal: Bool = false) -> Bool {
         if !waitsForStalled, all.allSatisfy({ nodes[$0].waitingCount < nodes[$0].limit.size }) { return true }
@@ -149,11 +160,12 @@ extension Nodes {
             switch nodes[node].availability(at: context).status {
             case .down, .alias: present.remove(node)
             case _ where nodes[node].awaitsReclaims(at: context):
-                // All reclaims must arrive within the quarantine, so they cannot wait for the limit to grow.
+                // After a data loss, use the highest in-flight limit. All reclaims must reach the node before the
+                // quarantine ends, so there is no time to raise the limit gradually.
                 busy[node] = nodes[node].waitingCount >= context.policy.inFlightLimit.upperBound
             case .stalled, .silent: busy.insert(node)
             case .ready, .starting:
-                // An attempt would use up its time in the node's queue.
+                // A node with queued commands is busy too, because an attempt would run out of time in that queue.
                 busy[node] = nodes[node].isFull(forRenewal: isRenewal) || waitsForStalled && !nodes[node].queued.isEmpty
             }
         }
@@ -161,7 +173,8 @@ extension Nodes {
         return context.policy.quorum.isMet(by: free) || !context.policy.quorum.isMet(by: present)
     }
 
-    /// The votes of an attempt or a renewal that was never sent, because too few nodes had capacity.
+    /// One failure for each node, to explain why an attempt or a renewal was never sent. Used when too few nodes had
+    /// capacity.
     func failuresWithoutCapacity(at context: borrowing Context) -> [NodeFailure] {
         all.map { node in
             switch nodes[node].availability(at: context).status {
@@ -172,14 +185,14 @@ extension Nodes {
         }
     }
 
-    /// When the first dials of this process end at the latest; nil if they have ended.
+    /// The latest deadline of the initial dials to the nodes; nil if all initial dials have finished.
     var firstDialsDeadline: Instant? {
         all.lazy.compactMap {
             if case .starting(let end) = nodes[$0].state { end } else { nil }
         }.max()
     }
 
-    /// The nodes that reject this client for good.
+    /// The nodes that deny this client access, and for which retrying is no longer expected to help; see ``Denial``.
     func denying(at now: Instant) -> NodeSet {
         all.filter { min(nodes[$0].connectionDenial.finalAt, nodes[$0].acquireDenial.finalAt) <= now }
     }
@@ -188,12 +201,14 @@ extension Nodes {
 // MARK: - Trust
 
 extension Nodes {
-    /// Whether this client has noticed after this instant that the node may have lost data.
+    /// Whether this client has noticed a possible data loss on the node since `instant`.
     func hasLostData(_ node: Int, since instant: Instant) -> Bool {
         instant < nodes[node].trust.lossTracker.changeSeenAt
     }
 
-    /// Whether the node's quarantine still keeps such requests out, from clients with this one's settings and a fast clock.
+    /// Whether the node's quarantine still stops other clients from acquiring a lock for this workload. Assumes that
+    /// the other clients have the same settings as this client. Their clocks may run fast, so the allowed drift is
+    /// subtracted from the quarantine.
     func keepsOut(_ workload: Workload, on node: Int, at context: borrowing Context) -> Bool {
         let loss = nodes[node].trust.lossTracker.sharedLoss
         let end = loss.quarantineEnd(for: workload, policy: context.policy)
@@ -204,22 +219,23 @@ extension Nodes {
         nodes[node].trust.quarantine(for: workload, at: now, policy: policy)
     }
 
-    /// The quarantine after the node's last loss of data. It may be over.
+    /// The quarantine after the node's last data loss, even if it has already ended.
     func lastQuarantine(of node: Int, for workload: Workload, policy: Policy) -> Quarantine {
         nodes[node].trust.lossTracker.quarantine(for: workload, policy: policy)
     }
 
-    /// The recovery after the node's last loss of data. It may be over.
+    /// The recovery period after the node's last data loss, even if it has already ended.
     func recovery(of node: Int, for workload: Workload, policy: Policy) -> Quarantine {
         nodes[node].trust.lossTracker.recovery(for: workload, policy: policy)
     }
 
-    /// When the last recovery of any node ends.
+    /// The time at which all nodes have finished recovering from data loss.
     private func recoveryEnd(for workload: Workload, policy: Policy) -> Instant {
         lastLossAt + policy.times.raised(for: workload).recovery
     }
 
-    /// Whose grants win an attempt that begins at this instant.
+    /// The rule for which nodes must grant an attempt that begins at `instant`. This is a plain majority, unless a node
+    /// is recovering from a data loss.
     func grantQuorum(for workload: Workload, at instant: Instant, policy: Policy) -> GrantQuorum {
         guard instant < recoveryEnd(for: workload, policy: policy) else {
             return GrantQuorum(majority: policy.quorum, voters: all)
@@ -229,27 +245,29 @@ extension Nodes {
         return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering, required: required)
     }
 
-    /// Whether a vote that is sent to the node now would count; see ``PrimaryCheck``.
+    /// Whether the node's last ``PrimaryCheck`` is recent enough to ask the node for a vote now.
     func isConfirmed(_ node: Int, at context: borrowing Context) -> Bool {
         nodes[node].trust.isConfirmed(at: context.now, policy: context.policy)
     }
 
-    /// The nodes whose grants do not count now, because the quarantine of a successor may be over.
+    /// The nodes whose grants are ignored because their last primary check is too old. Since that check, another server
+    /// may have become the primary, finished its quarantine and granted the same lock.
     func unconfirmed(at context: borrowing Context) -> NodeSet {
         context.policy.needingPrimaryCheck.filter {
             nodes[$0].trust.primaryCheck.confirmedAt + context.policy.longestAttempt <= context.now
         }
     }
 
-    /// Reads the clocks that have not been read lately.
+    /// Requests the time from each responsive node whose clock was not sampled recently.
     mutating func sampleClocks(_ batch: inout Batch) {
         for node in responsive(at: batch.context) { nodes[node].sampleClockForOrder(&batch) }
     }
 
-    /// What the nodes' clocks read at this instant, as the time since 1970; nil if all readings are much older. It is the median, so that
-    /// one wrong clock does not matter.
+    /// Estimates the nodes' wall-clock time at `instant`, as the time since 1970; nil if there is no recent sample.
+    /// Uses the median, so that one wrong clock does not matter.
     mutating func wallClock(at instant: Instant, into batch: inout Batch) -> Nanoseconds? {
-        // A watched clock is read along with the votes anyway, whenever a sample is due.
+        // Request clock samples here only if `watchesClocks` is off. If it is on, samples are already sent along with
+        // the lock commands.
         if !batch.context.policy.watchesClocks { sampleClocks(&batch) }
         let offsets = all.compactMap { nodes[$0].trust.clock.offset }.sorted()
         guard !offsets.isEmpty,
@@ -258,7 +276,7 @@ extension Nodes {
         return Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
     }
 
-    /// All nodes but second names of a server.
+    /// All nodes except aliases, so that each server appears once.
     var distinct: NodeSet { all.filter { nodes[$0].trust.alias == nil } }
 
     mutating func reportVanishedKey(on node: Int, early: Nanoseconds, into batch: inout Batch) {
@@ -271,13 +289,15 @@ extension Nodes {
 extension Nodes {
     func isListening(_ node: Int) -> Bool { nodes[node].listener.isReady }
 
-    /// Whether a release is expected to wake this process. A holder has a quorum of nodes, and one notification is enough.
+    /// Whether this process can expect a notification when a lock is released. A holder has its key on a quorum of
+    /// nodes, and one notification from any of them is enough. So the result is false only if subscriptions are failing
+    /// on a whole quorum.
     func canNotify(_ policy: Policy) -> Bool {
         !policy.quorum.isMetInOneList(by: all.filter { nodes[$0].listener.isFailing })
     }
 
-    /// Subscribes to the channels of a resource; false if that is not possible now. If the node has no connection for it, one
-    /// is dialled, and ``Event/listening`` follows.
+    /// Subscribes to the channels of a resource; returns false if that is not possible now. If the node has no
+    /// subscription connection, this starts a dial, and ``Event/listening`` is posted when the dial succeeds.
     mutating func subscribe(to key: ResourceKey, on node: Int, for id: LocalQueueID, into batch: inout Batch) -> Bool {
         wantsSubscriptions = true
         listenersCloseAt = .distantFuture
@@ -285,7 +305,9 @@ extension Nodes {
         return nodes[node].listener.subscribe(to: key, for: id, into: &batch)
     }
 
-    /// - Parameter isLast: Whether no other resource is subscribed to.
+    /// Unsubscribes from the channels of these resources on the target nodes.
+    ///
+    /// - Parameter isLast: Whether these are the last subscriptions of this client.
     mutating func unsubscribe(from names: [ResourceKey], on targets: NodeSet, isLast: Bool, into batch: inout Batch) {
         precondition(targets.allSatisfy(isListening), "cannot unsubscribe without a connection")
         for name in names {
@@ -301,7 +323,7 @@ extension Nodes {
         nodes[node].trust.warn(.notifications, report: .notificationsDenied(node: node, reason: reason), into: &batch)
     }
 
-    /// Dials a subscription connection, if it is of use and the node's other connection is open.
+    /// Opens a subscription connection if one is needed and the node's command connection is open.
     private mutating func listen(_ node: Int, into batch: inout Batch) {
         guard wantsSubscriptions, nodes[node].listener.isIdle, nodes[node].isConnected, nodes[node].trust.alias == nil
         else { return }
@@ -346,17 +368,18 @@ extension Nodes {
 extension Nodes {
     func owedReleases(of node: Int) -> Int { nodes[node].outbox.owedReleases }
 
-    /// A shutdown waits until a probe has shown that the replicas have the last writes.
+    /// Makes a probe due now on every connected node. This speeds up a shutdown, which waits until a probe shows that
+    /// the replicas have the last writes.
     mutating func hurryProbes(at context: borrowing Context) {
         for node in all where nodes[node].isConnected { nodes[node].hurryProbe(at: context) }
     }
 
-    /// Whether a shutdown has to wait for writes that no broadcast tracks.
+    /// Whether a shutdown must still wait for background writes, such as releases whose reply no caller waits for.
     ///
-    /// The rule: *a write in flight is awaited until it is late, like a vote. Beyond that, a node is awaited only if the other nodes make no
-    /// quorum.* A key that stays on a minority keeps nobody out.
+    /// The rule: *wait for each write in flight until it is answered or times out. After that, stop waiting once
+    /// a quorum of responsive nodes has received its writes.* A key that remains on a minority blocks no client.
     ///
-    /// - Parameter end: When the shutdown stops waiting in any case.
+    /// - Parameter end: The deadline of the shutdown.
     func awaitsWrites(until end: Instant, at context: borrowing Context) -> Bool {
         guard context.now < end else { return false }
         if nodes.contains(where: { $0.inFlight.hasUnawaitedWrites(includingLate: false) }) {
@@ -367,7 +390,7 @@ extension Nodes {
         return !delivering.isEmpty && !context.policy.quorum.isMet(by: responsive(at: context).subtracting(delivering))
     }
 
-    /// Fails the commands that wait for a connection, so that a shutdown does not wait for a node that it does not need.
+    /// Fails all queued commands, so that a shutdown does not wait for a connection to a node that is no longer needed.
     mutating func dropQueued(_ batch: inout Batch) {
         for node in all {
             let dropped = nodes[node].queued.removeAll()

@@ -1,17 +1,17 @@
-/// A node's open connection for commands, and the state of the checks on it.
+/// A node's open command connection, and the state of the checks that run on that connection.
 struct OpenConnection: Sendable {
     let id: ConnectionID
     let openedAt: Instant
     var probedAt: Instant
-    /// Whether the next probe reads back a record that this client has written.
+    /// Whether the next probe reads back a data-loss marker that this client has just written.
     var isReadingBack = false
-    /// Since when votes fail for lack of a confirmation; nil if they do not.
+    /// When commands began to fail because the primary check could not connect; nil if they are not failing.
     var unconfirmedSince: Instant?
 
     init(_ dial: Dial, at now: Instant) {
         id = dial.id
         openedAt = now
-        // The handshake is the first probe.
+        // The handshake returns the same server info as a probe, so it counts as the first probe.
         probedAt = dial.startedAt
     }
 

@@ -1,39 +1,51 @@
-/// The writes that one node may have to be sent again: releases, and the records of jobs.
+/// The writes that may have to be resent to one node: releases, and the records of jobs.
 ///
-/// A key that outlives its release blocks its name for a TTL, and a run whose record is lost is repeated. The rule: *keep a write until
-/// it is safe, and send it again when it is due.*
+/// A lost release blocks the resource for a TTL, and a lost record makes a job run again. The rule: *keep each write
+/// while it may still be lost, and resend it as this table shows.*
 ///
-/// | The write | Why it is not safe | When it is due |
+/// | Write | Risk | When it is resent |
 /// | --- | --- | --- |
-/// | a release without an answer | a node that hangs may wake, and apply an old SET | first on the next connection |
-/// | a release that has failed, or whose SET was unanswered on an earlier connection | the key may be there, or may still come | after 1, 2, 4, 8 and 16 s |
-/// | any write of the last 10 s | a promoted replica misses the last writes of its primary | when the node has lost data |
+/// | any release without a reply | a hung node may resume, and apply an old SET | first on the next connection |
+/// | a plain release that failed, unless access was denied | the key may still exist | after 1, 2, 4, 8 and 16 s |
+/// | a plain release whose SET got no reply on an earlier connection | the SET may still arrive | the same delays |
+/// | a plain release or a record of the last 10 s | a promoted replica may lack it | when the node has lost data |
 ///
-/// Repeating a release is always safe, because it deletes only the key with its own owner ID. An older record is not repeated, because it
-/// could replace what other clients have written since the loss, with lower versions. Nobody counts the votes on a repeat.
+/// A *plain* release deletes the key. The other kind of release keeps the key for a ``MinimumHold``. That kind is
+/// stored here only if it got no reply, because its own session retries it after an error. The last row does not apply
+/// to a release that found no key.
 ///
-/// - Limit: a full outbox drops the oldest write of the lowest row. That key is left to its TTL.
-/// - Scripts: a repeat is sent as ``Command/ScriptMode/loaded``, so a new server gets the source once, and not thousands of times.
+/// Resending a release is always safe, because a release deletes only the key with its own owner ID. Resending an old
+/// record is not safe: since the data loss, other clients may have written newer records with lower version numbers,
+/// and the old record would replace them. So a record older than 10 s is not resent. The replies to resent writes are
+/// not counted as votes.
+///
+/// - Limit: a full outbox first drops the writes of the last row, then the retries, and then the unanswered releases.
+///   The key of a dropped release is left to expire.
+/// - Scripts: a plain release is resent as ``Command/ScriptMode/loaded``, so a new server gets the source once, and not
+///   thousands of times.
 /// - Shutdown: see ``Nodes/awaitsWrites(until:at:)``.
 struct Outbox: Sendable {
     typealias Write = PendingCommand.Content
 
-    /// In writes.
+    /// The maximum number of writes in the outbox.
     static let capacity = 16_384
-    /// Together they outlast the default TTL.
+    /// The delays between retries of a release. Their sum exceeds the default TTL.
     static let retryDelays: [Nanoseconds] = [1, 2, 4, 8, 16].map { .seconds($0) }
     static let longestReplicationLag = Nanoseconds.seconds(10)
 
     private var unanswered = Deque<(write: Write, sentAt: Instant)>()
-    /// A queue for each of the ``retryDelays``, so each is in the order of time.
+    /// The releases to retry. There is one queue for each of the ``retryDelays``, so that every queue is sorted by due
+    /// time.
     private var retries = retryDelays.map { _ in Deque<(write: Write, dueAt: Instant)>() }
     private var answered = Deque<(write: Write, answeredAt: Instant)>()
-    /// The owners of commands that set a key, and were unanswered when their connection ended.
+    /// The owner IDs of acquires and repairs that had no reply when their connection closed. The server may still set
+    /// these keys.
     private var unansweredOwners: Set<OwnerID> = []
-    /// Until when the client watches for a failover, because a replica may lack the last write; nil once all replicas are seen to follow.
+    /// The time until which the client keeps probing the node after a write, to detect a failover that loses the write.
+    /// Reset to nil once a probe shows that no replica lags.
     var unreplicatedUntil: Instant?
 
-    /// The releases whose keys may still be on the node.
+    /// The number of releases whose keys may still be on the node.
     var owedReleases: Int { retries.reduce(unanswered.count) { $0 + $1.count } }
     var hasUnanswered: Bool { !unanswered.isEmpty }
 
@@ -41,10 +53,12 @@ struct Outbox: Sendable {
 
     // MARK: Keeping
 
-    /// Takes a command that will get no answer. Returns whether another release without an answer was dropped for it.
+    /// Records a command that will get no reply. Returns true if the outbox was full, and dropped an older unanswered
+    /// release.
     mutating func keepUnanswered(_ pending: PendingCommand) -> Bool {
         if pending.command.setsKey {
-            // A lease that is left to expire has no release that would remove its owner.
+            // Clear `unansweredOwners` when it is full. Normally the release removes an owner ID, but some leases
+            // expire without a release, so the set could grow forever.
             if unansweredOwners.count >= Self.capacity { unansweredOwners = [] }
             unansweredOwners.insert(pending.command.ownerID)
         }
@@ -54,14 +68,16 @@ struct Outbox: Sendable {
         return unanswered.count > Self.capacity
     }
 
-    /// Takes a command that was answered. Returns whether it is kept for a loss of data.
+    /// Records the reply to a command. Returns true if the command is a write that is kept for resending after a data
+    /// loss.
     mutating func keep(_ write: Write, answeredBy answer: Answer, at context: borrowing Context) -> Bool {
         switch write.command.operation {
         case .verb(.release(.nothing)): planRetry(of: write, after: answer, at: context.now)
         case .write: break
         default: return false
         }
-        // Without the quarantine, the client does not look for losses of data.
+        // The write is kept only to be resent after a data loss. With the quarantine off, the client does not detect
+        // data loss, so do not keep the write.
         guard context.policy.quarantines, answer.vote != .missing else { return false }
         forgetOldWrites(at: context.now)
         answered.append((write, context.now))
@@ -72,7 +88,9 @@ struct Outbox: Sendable {
     private mutating func planRetry(of release: Write, after answer: Answer, at now: Instant) {
         let owner = release.command.ownerID
         let hasFailed = answer.errorKind != nil && answer.errorKind != .denied
-        // Even a release that has found the key may be early, because a repair may have set that key.
+        // Repeat the release if this lock's SET got no reply on an earlier connection. That SET may still arrive, and
+        // create the key again. Even a successful release does not rule this out: the deleted key may have come from a
+        // repair.
         let mayBeEarly = unansweredOwners.contains(owner)
         guard hasFailed || mayBeEarly, release.retries < retries.count else {
             unansweredOwners.remove(owner)
@@ -93,7 +111,10 @@ struct Outbox: Sendable {
         }
     }
 
-    /// Call it only for an instant at which the node answered. Writes do not age during an outage, because a failover may take a minute.
+    /// Discards answered writes that are older than the longest replication lag.
+    ///
+    /// - Parameter instant: A time at which the node was still responding. Do not pass the current time during an
+    ///   outage: a failover may take a minute, and the writes are needed afterwards.
     mutating func forgetOldWrites(at instant: Instant) {
         while let oldest = answered.first?.answeredAt, oldest + Self.longestReplicationLag < instant {
             _ = answered.removeFirst()
@@ -102,18 +123,19 @@ struct Outbox: Sendable {
 
     // MARK: Sending again
 
-    /// Returns what is due on a new connection.
+    /// Removes and returns the unanswered releases, to be resent on a new connection.
     mutating func takeUnanswered(at now: Instant) -> [Write] {
         unanswered.removeAll().map { Write($0.write.command.delayed(by: now - $0.sentAt).loadingScript) }
     }
 
-    /// Returns what is due by the clock.
+    /// Removes and returns the releases whose retry delay has passed.
     mutating func takeRetries(at now: Instant) -> [Write] {
         var due: [Write] = []
         for index in retries.indices {
             while let first = retries[index].first, first.dueAt <= now {
                 var command = retries[index].removeFirst().write.command
-                // By now, the request may have another place in the wait queue, or none.
+                // The retry must not touch the node's wait queue, because the request's entry there may have moved or
+                // been removed since the first try.
                 command.entry = nil
                 due.append(Write(command.loadingScript, retries: index + 1))
             }
@@ -121,12 +143,13 @@ struct Outbox: Sendable {
         return due
     }
 
-    /// Returns what is due after a loss of data.
+    /// Removes and returns the recently answered writes, to be resent after a data loss.
     mutating func takeAnswered() -> [Write] { answered.removeAll().map { Write($0.write.command.loadingScript) } }
 }
 
 extension Command {
-    /// Records, and releases that leave a key, are rare, and always carry their source.
+    /// This command, prepared for resending. A release that deletes the key uses ``Command/ScriptMode/loaded``. Other
+    /// writes are unchanged: they are rare, and always include their script source.
     fileprivate var loadingScript: Command {
         guard verb == .release() else { return self }
         var command = self

@@ -1,12 +1,13 @@
 /// A command that one node has not answered yet.
 struct PendingCommand: Sendable {
-    /// A class that never changes, so that all nodes of a broadcast share one copy.
+    /// The part of a command that is the same for every node. An immutable class, so that all nodes of a broadcast
+    /// share one copy.
     final class Content: Sendable {
         let command: Command
         let purpose: Purpose
-        /// Whose quarantine applies.
+        /// The kind of caller (request or job), which determines the length of the quarantine.
         let workload: Workload
-        /// How often this release was sent before; see ``Outbox``.
+        /// The number of times that this release was sent before; see ``Outbox``.
         let retries: Int
 
         init(
@@ -18,13 +19,14 @@ struct PendingCommand: Sendable {
             self.retries = retries
         }
 
-        /// Whether it renews a key, or reclaims one for a renewal.
+        /// Whether the command is part of a renewal: it extends a key, or reclaims a key that the node has lost.
         var isRenewal: Bool { if case .extend = purpose { true } else { command.isExtension } }
 
-        /// Whether it sets a key again without being a vote.
+        /// Whether the command is a background repair: it restores a missing key between renewals, and its reply is not
+        /// a vote.
         var isOptionalRepair: Bool { command.isRepair && !isRenewal }
 
-        /// The same command, for a node that does not know its script.
+        /// A copy of the command that includes the script source, for a node that has not cached the script.
         var withScriptSource: Content {
             var command = command
             command.scriptMode = .source
@@ -33,7 +35,7 @@ struct PendingCommand: Sendable {
     }
 
     let content: Content
-    /// Nil if no broadcast waits for it.
+    /// The broadcast that waits for the reply; nil if there is none.
     var broadcast: BroadcastID?
     let sentAt: Instant
     var deadline: Instant
@@ -41,7 +43,7 @@ struct PendingCommand: Sendable {
     var purpose: Purpose { content.purpose }
     var command: Command { content.command }
 
-    /// A command that is sent now, and times out after the node timeout.
+    /// Creates a command that is sent now and times out after the node timeout.
     init(_ content: Content, broadcast: BroadcastID? = nil, at context: borrowing Context) {
         self.content = content
         self.broadcast = broadcast

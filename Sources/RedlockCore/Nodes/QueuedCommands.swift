@@ -1,17 +1,18 @@
-/// The commands that wait for a node's first connection, for a ``PrimaryCheck``, or for the end of a stall. They were never sent, so they
-/// were never applied.
+/// The commands that wait for a node's first connection, for a ``PrimaryCheck``, or for a stalled node to catch up.
+/// These commands have not been sent, so the node cannot have applied them.
 ///
-/// Behind a stalled node, a queued command counts as late, so that nobody waits for it who can do without.
+/// While the node is stalled, its queued commands are marked as timed out (*late*) at once. The other nodes can then
+/// decide the round without waiting for this node.
 struct QueuedCommands: Sendable {
     private var all = Deque<PendingCommand>()
-    /// How many of the oldest are late.
+    /// The number of commands at the front of the queue that have timed out.
     private var late = 0
-    /// The owners of the acquires that are here, or have failed here.
+    /// The owner IDs of acquires that were never sent: they are still queued, or failed while queued.
     private var unsentOwners: Set<OwnerID> = []
 
     var isEmpty: Bool { all.isEmpty }
     var count: Int { all.count }
-    /// When the oldest command came; the distant future if there is none.
+    /// When the oldest command was queued; the distant future if the queue is empty.
     var since: Instant { isEmpty ? .distantFuture : all[0].sentAt }
 
     mutating func append(_ pending: PendingCommand) {
@@ -19,10 +20,12 @@ struct QueuedCommands: Sendable {
         if pending.command.isAcquire { unsentOwners.insert(pending.command.ownerID) }
     }
 
-    /// Returns true once if the acquire of this owner is known to have never left.
+    /// Removes the owner ID from ``unsentOwners``. Returns true if the ID was there, which means that its acquire was
+    /// never sent.
     mutating func takeUnsentOwner(_ owner: OwnerID) -> Bool { unsentOwners.remove(owner) != nil }
 
-    /// Returns the commands that were not late before. No broadcast waits for them any longer.
+    /// Marks all queued commands as timed out, and returns the newly marked ones. Their broadcasts no longer wait for
+    /// them.
     mutating func markLate() -> [PendingCommand] {
         defer { late = all.count }
         return (late..<all.count).map { index in
@@ -35,7 +38,8 @@ struct QueuedCommands: Sendable {
         defer { late = max(late - 1, 0) }
         let first = all.removeFirst()
         unsentOwners.remove(first.command.ownerID)
-        // A lease that is left to expire has no release that would remove its owner.
+        // Clear `unsentOwners` when the queue is empty. Normally a release removes its owner ID, but some leases expire
+        // without a release, so the set could grow forever.
         if all.isEmpty { unsentOwners = [] }
         return (first, late > 0)
     }

@@ -1,9 +1,10 @@
-/// The pause before the next dial. It doubles with each failure, and is random in its upper half, so that clients do not dial in step.
+/// The exponential backoff between dials. The delay doubles with each failure, and is randomized between 50% and 100%,
+/// so that clients do not all reconnect at the same time.
 struct ReconnectBackoff: Sendable {
     static let firstDelay = Nanoseconds.milliseconds(10)
     static let longestDelay = Nanoseconds.seconds(1)
 
-    /// The dials and short connections that have failed in a row.
+    /// The number of consecutive failures: failed dials and short-lived connections.
     private var failures: Int64 = 0
 
     mutating func nextDelay(random: UInt64) -> Nanoseconds {
@@ -12,7 +13,8 @@ struct ReconnectBackoff: Sendable {
         return half + Nanoseconds(upTo: half, random: random)
     }
 
-    /// Only a lasting connection resets the backoff. Otherwise a node that answers and then closes would be dialled 100 times a second.
+    /// Resets the backoff if the connection stayed open long enough. Without that condition, a node that accepts
+    /// connections and then closes them would be dialled 100 times a second.
     mutating func recordConnection(lasting time: Nanoseconds) {
         if time >= Self.longestDelay { failures = 0 }
     }

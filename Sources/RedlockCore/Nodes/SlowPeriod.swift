@@ -1,14 +1,14 @@
-/// What observers have been told about a slow node. No decision depends on it.
+/// Debounces the reports to observers about a slow node. No locking decision depends on this state.
 ///
-/// A slow node stalls and answers many times a minute. The rule: *report its first late command, and report the end when it answers
-/// after 5 s (``Policy/quorumWait``) without a late answer.*
+/// A slow node stalls and recovers many times a minute. The rule: *report the start of a slow period when the first
+/// command times out. Report the end once replies have been on time for 5 s (``Policy/quorumWait``).*
 struct SlowPeriod: Sendable {
     private var lastLateAt: Instant?
 
-    /// Returns whether the period begins.
+    /// Records a timeout. Returns true if this timeout starts a slow period.
     mutating func recordTimeout(at now: Instant) -> Bool { exchange(&lastLateAt, with: now) == nil }
 
-    /// Returns whether the period ends.
+    /// Records a reply. Returns true if this reply ends the slow period.
     mutating func recordAnswer(isLate: Bool, at context: borrowing Context) -> Bool {
         if isLate { lastLateAt = context.now }
         guard let last = lastLateAt, last + context.policy.quorumWait <= context.now else { return false }

@@ -1,20 +1,23 @@
-/// The attempts and renewals that wait in this process until the nodes have capacity. Nothing was sent for them.
+/// The attempts and renewals that wait in this process because the nodes are too busy.
 ///
-/// If a burst were sent at once, the commands would time out in the nodes' input, and leases would be lost. The rule: *while no quorum
-/// is below its ``InFlightLimit``, attempts and renewals wait here and take turns, and urgent renewals come first.* This only decides
-/// when a round begins, so the validity still counts from before its first command. A request is here once at most.
+/// If a burst were sent at once, the commands would time out in the nodes' input buffers, and leases would be lost. The
+/// rule: *attempts and renewals wait here until a quorum of nodes is below its ``InFlightLimit``. Urgent renewals are
+/// sent first. Otherwise attempts and renewals alternate.*
+///
+/// Waiting here is safe, because a lease's validity is still measured from before the first command is sent. A session
+/// has at most one entry here.
 struct Backlog: Sendable {
     enum Admission {
         case attempt(Int), renewal(Int)
-        /// Only the order has changed.
+        /// There is nothing to send yet: a renewal was only moved back in the backlog.
         case none
     }
 
-    /// Leases, by when each is lost.
+    /// The pending renewals, ordered by the time at which each lease would be lost.
     private var renewals = DeadlineQueue()
-    /// Requests, by when each came.
+    /// The pending attempts, ordered by the arrival time of their requests.
     private var attempts = DeadlineQueue()
-    /// Since attempts began to wait.
+    /// The rate at which attempts leave the backlog. Reset whenever no attempt is pending.
     private var drainRate = DrainRate()
     private var wasLastTurnRenewal = false
     /// Whether an overload was reported since the backlog was last empty.
@@ -27,18 +30,21 @@ struct Backlog: Sendable {
     func hasRenewal(_ index: Int) -> Bool { renewals.contains(index) }
     func hasAttempt(_ index: Int) -> Bool { attempts.contains(index) }
 
-    /// Whether a new attempt or renewal must wait. It never passes those that wait already.
+    /// Whether a new attempt or renewal must wait in the backlog. New entries never bypass a non-empty backlog.
     func mustWait(_ nodes: borrowing Nodes, at context: borrowing Context) -> Bool {
         !isEmpty || !nodes.hasCapacity(at: context, waitsForStalled: false)
     }
 
-    /// Even a request with a wait of zero may stay here this long, so that a short burst does not fail it.
+    /// An attempt's timeout in the backlog is at least this long, even if the caller does not want to wait for the
+    /// lock. Otherwise a short burst would make such requests fail.
     static func shortestWait(_ policy: Policy) -> Nanoseconds {
         policy.nodeTimeout * Limits.timeoutsInBacklog
     }
 
-    /// Adds an attempt, and returns until when it may wait. Returns nil, and ends the wait of a new request, if the attempts ahead of it
-    /// will take longer.
+    /// Adds an attempt to the backlog, and returns the time at which the attempt times out there.
+    ///
+    /// Returns nil if the request is new and would probably time out before it is sent. The request's deadline is then
+    /// set to now, so that the request fails immediately.
     mutating func addAttempt(of session: inout LockSession, nodes: borrowing Nodes, at context: borrowing Context)
         -> Instant?
     {
@@ -46,7 +52,8 @@ struct Backlog: Sendable {
         let until = max(
             session.request.deadline, max(nodes.firstDialsDeadline ?? now, now) + Self.shortestWait(context.policy))
         drainRate.advance(to: now, nodeTimeout: context.policy.nodeTimeout)
-        // Only a new request joins at the back, so only its wait follows from the length of the queue.
+        // The backlog's length predicts the delay only for a new request, which joins at the back. An older request
+        // joins further ahead, because the backlog is sorted by the requests' arrival time.
         let isNewRequest = session.requestedAt == now
         if isNewRequest, drainRate.takesLonger(attempts.count, than: until - now) {
             session.request.deadline = min(session.request.deadline, now)
@@ -60,7 +67,7 @@ struct Backlog: Sendable {
         renewals.set(Int(session.id.index), to: session.machine.lease.lossInstant(policy))
     }
 
-    /// Whether a request is here, and has nothing to send any more.
+    /// Whether the session is in the backlog but no longer has anything to send.
     func isStale(_ session: borrowing LockSession) -> Bool {
         let index = Int(session.id.index)
         return hasAttempt(index) ? !session.machine.isUndecided : hasRenewal(index) && !session.machine.hasUnsentRenewal
@@ -73,7 +80,8 @@ struct Backlog: Sendable {
         if isEmpty { isReported = false }
     }
 
-    /// Takes out what is to be sent next. The backlog must have something that the nodes have capacity for.
+    /// Removes and returns the next attempt or renewal to send. The backlog must contain an entry for which the nodes
+    /// have capacity.
     mutating func admit(_ table: borrowing SessionTable, onlyRenewals: Bool, at context: borrowing Context) -> Admission
     {
         let now = context.now
@@ -81,11 +89,15 @@ struct Backlog: Sendable {
         if let (due, index) = renewals.first {
             let lostAt = table[index].machine.lease.lossInstant(context.policy)
             let ttl = table[index].machine.lease.ttl
-            // Renewals are urgent after half of their time. So new leases are acquired only while half of the capacity suffices for renewals.
+            // A renewal is urgent once the lease is halfway from its last confirmation to being lost. Urgent renewals
+            // are sent before all attempts. So this process stops acquiring new leases when its renewals need more than
+            // half of the nodes' capacity.
             let isUrgent = due - now < now - table[index].keys.latest.start
             if onlyRenewals || attempts.count == 0 || isUrgent || !wasLastTurnRenewal {
                 wasLastTurnRenewal = true
-                // Under overload, the first lease is always about to be lost. If all capacity went to such leases, none would be kept.
+                // If this renewal probably cannot finish before the lease is lost, postpone it and serve other renewals
+                // first. Otherwise, under overload, each renewal would reach the front too late, and all leases would
+                // be lost.
                 let wasPostponed = due > lostAt
                 let canFinishInTime = lostAt - now >= min(timeout, ttl / 10)
                 guard wasPostponed || canFinishInTime else {
@@ -104,22 +116,24 @@ struct Backlog: Sendable {
         return .attempt(index)
     }
 
-    /// Reports an overload once, until the backlog has been empty again.
+    /// Reports an overload, but only once until the backlog has drained.
     mutating func reportOverload(_ batch: inout Batch) {
         if !exchange(&isReported, with: true) { batch.report(.overloaded) }
     }
 }
 
 extension Backlog {
-    /// Moves the first renewal of one of many leases to an earlier instant. Otherwise leases that were acquired together would be
-    /// renewed together for as long as they are held.
+    /// Moves a lease's first renewal earlier, to spread the renewals of many leases over time. Otherwise leases that
+    /// were acquired together would always be renewed in one burst.
     ///
-    /// - Parameter group: The leases of one group share an instant, and so a write. Successive groups get instants far apart.
+    /// - Parameter group: The lease's group number. The renewals of one group are sent together, in one write. Groups
+    ///   with consecutive numbers are renewed far apart in time.
     static func staggerFirstRenewal(of machine: inout LockMachine, group: Int) {
         let nextRenewal = machine.lease.nextRenewal
         guard nextRenewal < .distantFuture else { return }
         let step = max(Rules.renewalInterval(ttl: machine.lease.ttl).count / Limits.renewalInstants, 1)
-        // 40 is near the golden section of the 63 earlier instants, and has no factor in common with 63.
+        // Each group is renewed between 0 and 62 steps early. Multiplying by 40 modulo 63 spreads the groups evenly
+        // over that range, because the two numbers are coprime and 63/40 is near the golden ratio.
         let earlier = Int64(group) * 40 % (Limits.renewalInstants - 1)
         machine.advanceRenewal(to: Instant(nanoseconds: (nextRenewal.nanoseconds / step - earlier) * step))
     }

@@ -1,22 +1,26 @@
-// When a request that was refused asks again.
+// The delays before a refused request retries.
 //
-// The rule: *behind a holder, it waits for a notification, for the keys to expire, or for the fallback delay. After split votes or an
-// outage, it waits for a random time.* A notification only makes the next attempt earlier, so none has to arrive. Another library
-// sends none, so its key is polled at the retry delay. So is any key, if this process cannot receive notifications.
+// The rule: *if the lock is held, the request waits for a notification, for the keys to expire, or for the fallback
+// delay. After split votes or an outage, the request waits for a random time.* A notification only makes the next
+// attempt earlier, so losing one is harmless.
+//
+// If no notification can be expected, the request polls at the retry delay instead. That happens when another library
+// holds the lock, or when this process cannot receive notifications.
 
 extension Rules {
-    /// The pause after an outage. It is random, so that contenders do not come back in step.
+    /// The backoff after an outage. The jitter keeps competing clients from retrying at the same time.
     package static func retryDelay(_ delay: Nanoseconds, jitter: Nanoseconds, random: UInt64) -> Nanoseconds {
         delay + Nanoseconds(upTo: jitter, random: random)
     }
 
-    /// How long a waiter that gets no notification waits: from `delay` to one and a half times that.
+    /// The time after which a waiter retries if no notification arrives: between `delay` and 1.5 times `delay`.
     package static func fallbackDelay(_ delay: Nanoseconds, random: UInt64) -> Nanoseconds {
         delay + Nanoseconds(upTo: delay / 2, random: random)
     }
 
-    /// The pause after so many attempts in a row whose votes were split: none after the first, and then a random one whose range
-    /// grows exponentially from the round trip, as in Ethernet (IEEE 802.3). So one of the contenders soon asks alone.
+    /// The backoff after `splits` consecutive attempts with split votes. The first retry is immediate. Later delays are
+    /// random, so that one of the competing clients soon retries alone and wins. The maximum delay is a multiple of the
+    /// round-trip time, and grows exponentially, as in Ethernet (IEEE 802.3).
     static func splitDelay(after splits: UInt8, roundTrip: Nanoseconds, atMost limit: Nanoseconds, random: UInt64)
         -> Nanoseconds
     {

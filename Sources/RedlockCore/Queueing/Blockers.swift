@@ -1,26 +1,30 @@
-/// What the nodes that refused an attempt say about the lock.
+/// The holders and waiters that the nodes named when they refused an attempt.
 ///
-/// Contenders that each win some nodes are all refused, although nobody holds the lock. The rule: *a refusal is conclusive only if one
-/// other client has a quorum, or earlier waiters have one.* Otherwise the votes are split, and the request asks
-/// again, even after the end of its wait. So of all contenders for a free lock, one gets it.
+/// If competing clients each win some nodes, all are refused, although nobody holds the lock. These are *split votes*.
+/// The rule: *a refusal is conclusive only if a quorum of nodes names the same holder, or a quorum has earlier
+/// waiters.* After split votes, the request retries, even past its deadline. This way one of the competing clients gets
+/// the free lock.
 struct Blockers: Sendable {
     private var owners: [(ownerID: OwnerID, nodes: NodeSet)] = []
-    /// The nodes that have an earlier waiter.
+    /// The nodes whose wait queue has a waiter ahead of this request.
     private var queued = NodeSet()
-    /// Whether a node would grant, but for such a waiter.
+    /// Whether some node refused only because an earlier waiter comes first.
     private var isKeptForWaiter = false
     private(set) var waitersAhead = 0
-    /// When the first of the obstacles expires.
+    /// The earliest time at which a blocking key or queue entry expires.
     private(set) var firstExpiry = Instant.distantFuture
-    /// Of several names, the position of a held one, from each node. Most nodes decide, because one may have a stale key.
+    /// For a multi-resource lock, the resource that each refusing node reported as held, as an index into the lock's
+    /// list of resources. `heldName` picks the most common index, because a single node may have a stale key.
     private var heldNames: [UInt8] = []
     var heldName: UInt8? { heldNames.mostCommon { $0 } }
     var freePermits = FreePermits()
 
-    /// Whether a node has readers, or holders of permits, that this request cannot join. Their key has no single owner.
+    /// Whether some node has readers or permit holders that block this request. The key of such holders has no single
+    /// owner ID.
     var hasSharedHolders: Bool { owners.contains { $0.ownerID == .anonymous } }
 
-    /// A key lives for whole milliseconds, and is gone after the last of them.
+    /// Added to a reported expiry, because a node counts in whole milliseconds and a key still exists during its last
+    /// millisecond.
     private static let expiryMargin = Nanoseconds.milliseconds(2)
 
     mutating func add(_ answer: Answer, of node: Int, mode: Mode, at now: Instant) {
@@ -43,14 +47,17 @@ struct Blockers: Sendable {
         }
     }
 
-    /// Whether the refusals are conclusive, or would be with those of more nodes.
+    /// Whether a quorum of nodes names the same holder, or a quorum has earlier waiters. The nodes in `others` are
+    /// counted as if they had given the same answer.
     ///
-    /// While the list of nodes changes, a quorum of one list is enough, because the holder may know only that one.
+    /// While clients migrate from one node list to another, a quorum of either list is enough, because the holder may
+    /// be configured with only one of the lists.
     func haveQuorum(_ quorum: Quorum, with others: NodeSet = NodeSet()) -> Bool {
         (owners.map(\.nodes) + [queued]).contains { quorum.isMetInOneList(by: $0.union(others)) }
     }
 
-    /// The nodes whose key is not the holder's, usually because it is left from a failed attempt. Empty unless some client has a quorum.
+    /// Returns the nodes that have a key of someone other than the lock's holder. Such a key is usually left over from
+    /// a failed attempt. The set is empty if no client has a quorum.
     func strayKeys(_ quorum: Quorum) -> NodeSet {
         guard let holder = owners.first(where: { quorum.isMetInOneList(by: $0.nodes) }) else { return NodeSet() }
         return owners.reduce(NodeSet()) { $0.union($1.nodes) }.subtracting(holder.nodes)

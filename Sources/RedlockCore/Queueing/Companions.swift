@@ -1,32 +1,43 @@
-/// The queued readers, or requests for permits, that ask the nodes beside the head of their ``LocalQueue``.
+/// The *companions* of a ``LocalQueue``: queued readers or permit requests that make attempts in parallel with the head
+/// of the queue.
 ///
-/// If they took turns, a process would get one grant in each round trip. The rule: *a shared request asks at once, unless it is behind a
-/// request of another kind, or one that was refused.* It keeps its place in the queue meanwhile, and waits there if it is refused. So only
-/// the head waits at the nodes, and a writer is passed by no later reader. An overdue request also makes its last attempt as a companion.
+/// These requests can hold the lock together. If they took turns, a process would get only one grant per round trip.
+/// The rule: *such a request makes its attempt immediately, unless a request ahead of it has another lock mode or was
+/// refused.*
+///
+/// A companion keeps its place in the local queue, and waits there again if it is refused. This way a later reader
+/// never overtakes a writer, and only the head needs to join the nodes' wait queues.
+///
+/// A queued request whose deadline has passed (``Wait/overdue``) can become a companion too, to make its last attempt.
 struct Companions: Sendable {
-    /// For look-up only.
+    /// The indices of the queued sessions that are making an attempt in parallel with the head of the queue. Never
+    /// iterate over this set, because its order differs between runs.
     private(set) var asking: Set<Int> = []
-    /// Where to go on admitting: all requests ahead of this one are asking. Nil at the end of the queue.
+    /// The next queued session that may start an attempt in parallel with the head of the queue; nil if none is left.
+    /// The sessions ahead of this one have already started theirs.
     var candidate: Int?
-    /// Whether a request was refused since the head's last grant.
+    /// Whether any request in this local queue was refused since the lock was last granted to the head.
     private var isRefused = false
-    /// How many requests may ask for permits at a time. A busy semaphore frees one permit at a time, and all others would ask in vain.
-    /// So this restarts from zero when the semaphore is full, and each grant adds one.
+    /// The maximum number of concurrent attempts for a semaphore's permits. The limit drops to zero when the semaphore
+    /// is full, and grows by one with each grant. A full semaphore frees one permit at a time, so most parallel
+    /// attempts would fail.
     private var permitWindow = Limits.permits
 
-    /// Whether one more request may ask beside a head that wants this.
+    /// Whether one more queued request may make an attempt in parallel with the head of the queue. `want` is the lock
+    /// mode of both requests.
     func haveRoom(for want: Want) -> Bool {
         let window = want.permits == nil ? Int.max : permitWindow
         return !isRefused && asking.count + 1 < window && canAllBeGranted(with: want)
     }
 
-    /// Whether the lock has room for the head, its companions, and one more request that wants this.
+    /// Whether the lock has room for one more holder in mode `want`, even if the head of the queue and all its
+    /// ``Companions`` are granted.
     func canAllBeGranted(with want: Want) -> Bool { want != .whole && asking.count + 1 < want.permits ?? .max }
 
-    /// Returns false if the request is asking already.
+    /// Makes a session a companion. Returns false if the session already is a companion.
     mutating func add(_ index: Int) -> Bool { asking.insert(index).inserted }
 
-    /// Returns whether the request was asking.
+    /// Removes a session from the companions. Returns whether the session was a companion.
     @discardableResult
     mutating func remove(_ index: Int) -> Bool { asking.remove(index) != nil }
 

@@ -1,11 +1,11 @@
-/// How fast attempts leave the backlog, and so whether a new request can be served in time.
+/// Measures how fast attempts leave the backlog, to predict whether a new request can be served before its deadline.
 struct DrainRate: Sendable {
     private var elapsed = Nanoseconds.zero
     private var begun: Int64 = 0
     private var last: Instant?
 
-    /// Counts the time since the last call. A gap counts as one node timeout at most: this process may not have run, and that
-    /// says nothing about the nodes.
+    /// Adds the time since the last call to the measurement, capped at one node timeout. A longer gap may be a pause of
+    /// this process, and would make the nodes look slower than they are.
     mutating func advance(to now: Instant, nodeTimeout: Nanoseconds) {
         if let last { elapsed = elapsed + min(now - last, nodeTimeout) }
         last = now
@@ -13,8 +13,8 @@ struct DrainRate: Sendable {
 
     mutating func countAttempt() { begun += 1 }
 
-    /// Whether this many attempts will take longer than this time. It looks no further ahead than it has measured, so a
-    /// burst or a stall that is shorter than the time refuses nobody.
+    /// Whether sending this many attempts is expected to take longer than `time`. Always false until the rate has been
+    /// measured for at least `time`, so that a short burst or stall does not cause requests to be rejected.
     func takesLonger(_ attempts: Int, than time: Nanoseconds) -> Bool {
         attempts > 0 && elapsed >= time && elapsed / max(begun, 1) > time / Int64(attempts)
     }

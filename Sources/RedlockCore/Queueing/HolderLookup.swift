@@ -1,14 +1,18 @@
 /// Finds out whether a lock is held while its nodes are quarantined.
 ///
-/// A quarantine stops the clock of a request's wait. A request that was to give up behind a holder would then outwait that holder, and do
-/// its work a second time. The rule: *if an attempt fails because of a quarantine, read the key. While a quorum has the same holder, the
-/// wait runs on.* A SET would find that out too, but on a node without the key it would obstruct the holder's reclaim.
+/// A quarantine extends a request's deadline. That is wrong if another client holds the lock. Instead of timing out,
+/// the request could get the lock once that client releases it, and repeat the client's work. The rule: *if an attempt
+/// fails because of a quarantine, read the key. While a quorum reports the same holder, the deadline is not extended.*
 ///
-/// The quorum must include a quarantined node. On the others, the key may be that of an attempt which has just failed.
+/// The lookup only reads. A SET would find the holder too, but could create a key on a node that has lost data. That
+/// key would block the holder's ``Reclaim``.
+///
+/// The quorum must include a quarantined node. On the other nodes, the key may be left from an attempt that has just
+/// failed.
 struct HolderLookup: Sendable {
     private var holders: [(value: StoredValue, node: Int)] = []
 
-    /// Returns the nodes that have shown the same holder as this one.
+    /// Records a node's report, and returns all nodes that have reported the same holder.
     mutating func record(_ report: KeyReport, from node: Int, for mode: Mode) -> NodeSet {
         guard let value = report.holder(excluding: mode) else { return NodeSet() }
         holders.append((value, node))
@@ -17,7 +21,8 @@ struct HolderLookup: Sendable {
 }
 
 extension KeyReport {
-    /// The holder that keeps a request out. Readers, and holders of permits, count as one.
+    /// Returns the holder that blocks a request in `mode`, if any. All readers, or all permit holders, are treated as a
+    /// single holder.
     fileprivate func holder(excluding mode: Mode) -> StoredValue? {
         guard case .sharedHolders(let want, _) = value else { return value?.holders.first }
         let hasRoom = want.canShare(with: Want(mode)) && holderCount < Want(mode).permits ?? .max
@@ -33,7 +38,8 @@ extension LockSession {
         }
     }
 
-    /// Returns the refusal that the answers so far justify; nil unless they show a holder.
+    /// Records a node's reply to a holder lookup. Returns a refusal if a quorum has reported the same holder, and that
+    /// quorum includes a quarantined node. Otherwise returns nil.
     mutating func recordLookup(_ answer: Answer?, from node: Int, policy: Policy) -> Refusal? {
         guard machine.state == .idle, case .key(let report) = answer else { return nil }
         let witnesses = lookup.record(report, from: node, for: request.mode)
@@ -45,7 +51,7 @@ extension LockSession {
         return refusal
     }
 
-    /// Lets the wait run on, because the request waits for a holder, and not for the nodes.
+    /// Stops extending the deadline for an outage, because the request is waiting for a holder, not for the nodes.
     mutating func endOutage(at context: borrowing Context) {
         outageAllowance.update(&request, until: context.now, at: context)
     }

@@ -1,19 +1,23 @@
-/// How many commands may wait for one node before new attempts and renewals wait in this process.
+/// The maximum number of commands in flight to one node. Beyond this limit, new attempts and renewals wait in this
+/// process.
 ///
-/// A server that gets more commands than it can answer within the patience works only for callers who have given up. The rule: *after an
-/// answer that took longer than ``Policy/overloadDelay``, the limit falls to half of what is in flight, once per round trip. Other answers
-/// raise it again, by one in each round trip.* A faster rise would bring the overload back, as it would in TCP (Chiu and Jain, "Analysis of the
-/// increase and decrease algorithms", 1989).
+/// An overloaded server answers so late that the callers have already timed out, so all its work is wasted. The rule:
+/// *if a reply takes longer than ``Policy/overloadDelay``, lower the limit to half of the commands in flight, at most
+/// once per round trip. While replies are on time, raise the limit by one per round trip.* A faster rise would bring
+/// the overload back, as it would in TCP (Chiu and Jain, "Analysis of the increase and decrease algorithms", 1989).
 ///
-/// Above its initial size, the limit only adds throughput, and must not make the node late. There it grows only while queueing takes a small
-/// part of the node timeout, and halves when the node stalls.
+/// The limit can also grow above its initial size, for more throughput. To avoid node timeouts, this extra growth
+/// requires replies that arrive well within the node timeout. If the node stalls, the limit is halved, but not below
+/// its initial size.
 struct InFlightLimit: Sendable {
     let limits: ClosedRange<Int>
     private(set) var size: Int
-    /// The fastest answer under load on this connection. This much time is distance, and not queueing.
+    /// The shortest response time under load on this connection. This part of a response time is treated as network
+    /// latency, not queueing.
     private var fastest = Nanoseconds.forever
     private var loweredAt = Instant.distantPast
-    /// The answers that count towards the next rise of a lowered limit.
+    /// The number of replies that arrived on time since a lowered limit was last raised. When this count reaches
+    /// `size`, the limit rises by one.
     private var timelyAnswers = 0
 
     init(_ limits: ClosedRange<Int> = Limits.inFlightLimit) {
@@ -22,7 +26,9 @@ struct InFlightLimit: Sendable {
         size = limits.lowerBound
     }
 
-    /// - Parameter inFlight: How many commands were unanswered, including this one.
+    /// Adjusts the limit to the response time of one command.
+    ///
+    /// - Parameter inFlight: The number of commands that were in flight, including this command.
     mutating func recordAnswer(sentAt: Instant, inFlight: Int, at context: borrowing Context) {
         let delay = context.now - sentAt
         if delay > context.policy.overloadDelay {
@@ -43,10 +49,11 @@ struct InFlightLimit: Sendable {
         size += 1
     }
 
-    /// Grows by one command for a prompt answer, which doubles the size in a round trip.
+    /// Raises the limit by one if the reply was prompt. If all replies are prompt, the limit doubles with each round
+    /// trip.
     ///
-    /// An answer is prompt if queueing took less than a quarter of the time that the distance leaves. After the last
-    /// doubling, queueing takes half of it.
+    /// A command's queueing budget is the timeout minus the network latency. A reply is prompt if its command used less
+    /// than a quarter of the budget. Even if the limit then doubles, commands use only half of the budget.
     private mutating func growIfPrompt(_ delay: Nanoseconds, timeout: Nanoseconds) {
         fastest = min(fastest, delay)
         if delay - fastest < (timeout - fastest) / 4, size < limits.upperBound { size += 1 }
@@ -54,8 +61,8 @@ struct InFlightLimit: Sendable {
 
     mutating func recordStall() { size = min(size, max(size / 2, limits.lowerBound)) }
 
-    /// Gives up what the limit has gained, because the next connection may lead to another server. A lowered limit stays, because an
-    /// overloaded server loses connections too.
+    /// Undoes any growth above the initial limit, because the next connection may reach a different server. A lowered
+    /// limit is kept, because overload can be the reason for a lost connection.
     mutating func reset() {
         size = min(size, limits.lowerBound)
         fastest = .forever

@@ -1,23 +1,30 @@
 /// The requests of this process for one resource.
 ///
-/// If all of them asked the nodes, they would compete with each other. The rule: *they queue in order, and only the head asks the
-/// nodes or holds the lock.* A request whose wait ends in the queue usually gets a ``SharedRefusal``. Readers and requests
-/// for permits do not compete, so they may ask together: see ``Companions``.
+/// If all these requests were sent to the nodes, they would compete with each other. The rule: *requests queue in order
+/// of arrival, and only the first, the head, makes attempts or holds the lock.* A request that times out in the queue
+/// usually gets a ``SharedRefusal``. Readers and permit requests do not compete, so they may make attempts in parallel:
+/// see ``Companions``.
 struct LocalQueue: Sendable {
     let key: ResourceKey
-    /// The index of the request that asks the nodes or holds the lock; nil between two of them.
+    /// The index of the session that is acquiring or holding the lock; nil after that session has left, until the next
+    /// one takes over.
     var head: Int?
     private(set) var waiters = WaiterQueue()
     var companions = Companions()
-    /// Whether a queued request has become overdue since the last outcome. It saves a search of the queue after each one.
+    /// Whether a queued request has passed its deadline (``Wait/overdue``) since the last attempt finished. The flag
+    /// avoids scanning the queue for such requests after every attempt.
     var hasOverdue = false
-    /// What the nodes last said; nil after a grant or split votes.
+    /// The most recent refusal by the nodes; nil after a grant or split votes.
     var latestRefusal: SharedRefusal?
-    /// Since when the requests of this process have wanted the lock without a refusal or a pause; the distant future after one of those.
+    /// The start of this process's current, uninterrupted use of the lock. On stores without wait queues, a process
+    /// that has used the lock for too long backs off, to give other processes a chance. The value is reset to
+    /// `distantFuture` when the process backs off in this way or is refused.
     var busySince = Instant.distantFuture
-    /// The nodes at which the resource's channels are subscribed to; nil if this process does not listen to them.
+    /// The nodes on which this process is subscribed to the resource's channels; nil if the process is not listening
+    /// for this resource.
     var subscribed: NodeSet?
-    /// Until when it is kept without requests, for its subscriptions.
+    /// The time at which this queue is removed if it stays empty. An empty queue is kept for a while so that its
+    /// subscriptions can be reused.
     var lingersUntil: Instant
 
     init(key: ResourceKey, head: Int? = nil, subscribed: NodeSet? = nil, lingersUntil: Instant = .distantFuture) {
@@ -27,7 +34,7 @@ struct LocalQueue: Sendable {
         self.lingersUntil = lingersUntil
     }
 
-    /// Forgets what the last requests have met, and keeps only the subscriptions.
+    /// Resets the empty queue, and keeps only its subscriptions until `end`.
     mutating func linger(until end: Instant) {
         self = LocalQueue(key: key, subscribed: subscribed, lingersUntil: end)
     }

@@ -1,19 +1,20 @@
-/// The contentions of all resources that are held or wanted here, by key and by index.
+/// The local queues of this process, by resource key and by index.
 struct LocalQueueTable: Sendable {
     private static let unused = (queue: LocalQueue(key: ResourceKey(bytes: [])), generation: UInt64(0))
 
-    /// The generation distinguishes the uses of an index.
+    /// The queues by index. The generation detects a stale ID after an index has been reused.
     private var entries: [(queue: LocalQueue, generation: UInt64)] = []
     private var free: [Int] = []
     private var generation: UInt64 = 0
-    /// For look-up only, because the order of a dictionary differs between runs.
+    /// The index of each resource's queue. Never iterate over this dictionary, because its order differs between runs.
     private var indices: [ResourceKey: Int] = [:]
-    /// For each name, the contentions that listen to its channel. For look-up only.
+    /// For each resource name, the indices of the local queues that listen to its channel. The dictionary is never
+    /// iterated.
     private var listeners: [ResourceKey: [Int]] = [:]
     private(set) var listeningCount = 0
 
     var count: Int { entries.count - free.count }
-    /// The indices of the contentions that listen.
+    /// The indices of the local queues that listen for notifications.
     var listening: [Int] { entries.indices.filter { self[$0].subscribed != nil } }
 
     subscript(index: Int) -> LocalQueue {
@@ -24,7 +25,7 @@ struct LocalQueueTable: Sendable {
     func index(of key: ResourceKey) -> Int? { indices[key] }
     func id(of index: Int) -> LocalQueueID { LocalQueueID(index: index, generation: entries[index].generation) }
 
-    /// Nil if that contention is gone.
+    /// Returns the index of the local queue with this ID, or nil if that queue has been removed.
     func index(of id: LocalQueueID) -> Int? { entries[id.index].generation == id.generation ? id.index : nil }
 
     func listeners(to name: ResourceKey) -> [Int] { listeners[name] ?? [] }

@@ -1,51 +1,54 @@
-/// The part of the engine that decides which request of this process asks the nodes for a resource: see ``LocalQueue``.
+/// The part of the engine that decides which request of this process may make attempts for a resource: see
+/// ``LocalQueue``.
 ///
-/// In: requests that join, leave, are granted or refused. Out: a ``Turn`` for a request. It keeps the order and the subscriptions, and
-/// changes no request. Its state is private to this file.
+/// The inputs are sessions that join, leave, are granted or are refused. The output is a ``Turn`` for a session. This
+/// type maintains the queue order and the subscriptions, and never modifies a session. Its state is private to this
+/// file.
 struct LocalQueues: Sendable {
-    /// What a request is to do.
+    /// The instruction to a session whose turn has come.
     enum Turn {
         case tryNow
         case backOff(until: Instant)
     }
 
     enum Member: Sendable {
-        /// It is in no contention.
+        /// The session is not in any local queue.
         case none
-        /// It is the only request for its resource, as most are. Its contention is made when another request comes, or it listens.
+        /// The session is the only one for its resource, which is the common case. A ``LocalQueue`` is created only
+        /// when a second request arrives, or when the session subscribes to notifications.
         case alone(ResourceKey)
-        /// It is the head of the contention with this index, or in its queue.
+        /// The session is in the local queue with this index, either as the head or queued behind the head.
         case contending(Int, isQueued: Bool)
     }
 
     private var queues = LocalQueueTable()
-    /// By the index of the request.
+    /// The queue membership of each session, by session index.
     private var members: [Member] = []
     private var wants: [Want] = []
-    /// The requests that are alone, by ``ResourceKey/shortDigest``, which takes less memory than the key. For look-up only, because
-    /// the order of a dictionary differs between runs.
+    /// The sessions that are alone on their resource, keyed by ``ResourceKey/shortDigest``, which takes less memory
+    /// than the key. Never iterate over this dictionary, because its order differs between runs.
     private var uncontended: [Int32: Int32] = [:]
     private var turns = Deque<(index: Int, Turn)>()
-    /// The contentions whose head has left.
+    /// The indices of the local queues whose head has left.
     private var vacated: [Int] = []
     private var lingering = Deque<(id: LocalQueueID, until: Instant)>()
 
-    /// The number of resources that are wanted or remembered, and of those that are listened to.
+    /// The number of resources that are tracked here, and the number of those resources that have subscriptions.
     var counts: (all: Int, listening: Int) { (queues.count + uncontended.count, queues.listeningCount) }
     var isListening: Bool { queues.listeningCount > 0 }
     var hasTurns: Bool { !turns.isEmpty }
 
-    /// Call it after each change until it returns nil.
+    /// Returns the next session whose turn has come. After each change, call this method until it returns nil.
     mutating func nextTurn() -> (index: Int, Turn)? { turns.popFirst() }
 
     private func member(_ index: Int) -> Member { index < members.count ? members[index] : .none }
 
-    /// The index of a request's contention; nil if it has none, or is alone.
+    /// Returns the index of a session's local queue, or nil if the session is alone on its resource or has left.
     private func queueIndex(of index: Int) -> Int? {
         if case .contending(let entry, _) = member(index) { entry } else { nil }
     }
 
-    /// Returns the index of a request's contention, which is made now if the request is alone.
+    /// Returns the index of a session's local queue. Creates the queue first if the session was alone on its resource.
     private mutating func makeQueue(for index: Int) -> Int? {
         guard case .alone(let key) = member(index) else { return queueIndex(of: index) }
         uncontended[key.shortDigest] = nil
@@ -58,7 +61,8 @@ struct LocalQueues: Sendable {
 // MARK: - The queue in this process
 
 extension LocalQueues {
-    /// Adds a request. Returns how many requests it has to wait for; nil if it gets its turn at once.
+    /// Adds a session to the local queue of its resource. Returns the number of sessions ahead, or nil if the session
+    /// may make an attempt immediately.
     mutating func join(_ index: Int, key: ResourceKey, wanting want: Want, at now: Instant) -> Int? {
         while members.count <= index {
             members.append(.none)
@@ -67,7 +71,8 @@ extension LocalQueues {
         wants[index] = want
         guard case .none = members[index] else { preconditionFailure("the request has already joined") }
         precondition(vacated.isEmpty, "the previous input was not fully processed")
-        // If the digests collide, the other request is for another resource. A contention does it no harm.
+        // If another session is alone on this resource, create a queue for it, so that the new session can wait behind
+        // it. After a digest collision, this creates a queue for an unrelated resource, which is harmless.
         if let other = uncontended[key.shortDigest].map(Int.init), let entry = makeQueue(for: other) {
             queues[entry].busySince = now
         }
@@ -90,21 +95,23 @@ extension LocalQueues {
         return isCompanion(index) ? nil : queues[entry].waiters.count
     }
 
-    /// The request of this process that asks for the resource or holds it; nil if there is none.
+    /// Returns the session that is acquiring or holding the resource for this process, or nil if there is none.
     func head(of key: ResourceKey) -> Int? {
         if let index = uncontended[key.shortDigest], case .alone(key) = members[Int(index)] { return Int(index) }
         return queues.index(of: key).flatMap { queues[$0].head }
     }
 
-    /// The head of a request's contention, which may be the request itself; nil if it is alone.
+    /// Returns the head of a session's local queue, which may be the session itself. Returns nil if the session is
+    /// alone on its resource.
     func head(for index: Int) -> Int? { queueIndex(of: index).flatMap { queues[$0].head } }
 
-    /// Whether the request is behind a head. It may be asking the nodes as a companion.
+    /// Whether the session is behind the head of its local queue. This includes ``Companions``, which make attempts
+    /// while they are queued.
     func isQueued(_ index: Int) -> Bool {
         if case .contending(_, isQueued: true) = member(index) { true } else { false }
     }
 
-    /// Whether the request is asking the nodes from its place in the queue.
+    /// Whether the session is making an attempt while still in the local queue; see ``Companions``.
     func isCompanion(_ index: Int) -> Bool {
         queueIndex(of: index).map { queues[$0].companions.asking.contains(index) } == true
     }
@@ -119,7 +126,8 @@ extension LocalQueues {
         }
     }
 
-    /// Lets an overdue request ask beside the head. Returns false if the requests that are asking would take all permits.
+    /// Lets a queued request whose deadline has passed make a last attempt, in parallel with the head of the queue.
+    /// Returns false if the attempts in progress may leave no room for another holder.
     mutating func admitLastAttempt(of index: Int) -> Bool {
         guard let entry = queueIndex(of: index), queues[entry].companions.canAllBeGranted(with: wants[index])
         else { return false }
@@ -127,7 +135,8 @@ extension LocalQueues {
         return true
     }
 
-    /// Takes out a request that does not want the lock any more, has lost it, or holds it beside others.
+    /// Removes a session from its local queue. Called when the session no longer needs the lock, has lost the lock, or
+    /// has become a shared holder.
     mutating func leave(_ index: Int) {
         switch member(index) {
         case .none: return
@@ -140,7 +149,7 @@ extension LocalQueues {
         members[index] = .none
     }
 
-    /// Makes the next request the head of a contention whose head has left; false if there is no such contention.
+    /// Promotes the next session in one local queue whose head has left. Returns false if there is no such queue.
     mutating func advance(effects: inout Effects) -> Bool {
         guard let entry = vacated.popLast() else { return false }
         guard let next = queues[entry].waiters.first else {
@@ -155,7 +164,11 @@ extension LocalQueues {
         return true
     }
 
-    /// Without wait queues, the tasks of one process could keep the lock forever. So after a fallback delay they pause once.
+    /// Decides whether the new head of a local queue starts its attempt immediately, or backs off first.
+    ///
+    /// On stores without wait queues, the tasks of one process could pass the lock among themselves forever, and starve
+    /// other processes. So the new head backs off once if this process has had the lock for at least
+    /// ``Policy/fallbackDelay``.
     private mutating func turnOfNewHead(_ index: Int, at context: inout Context) -> Turn {
         guard !context.policy.hasQueues,
             queues[index].busySince <= context.now - context.policy.fallbackDelay
@@ -177,7 +190,8 @@ extension LocalQueues {
         if let entry = queueIndex(of: index), !isCompanion(index) { queues[entry].latestRefusal = nil }
     }
 
-    /// Returns whether the request was a companion, and now waits in the queue.
+    /// Caches a refusal for the other requests in the local queue. Returns true if the refused session is not the head
+    /// of the queue, but made its attempt in parallel (see ``Companions``). That session now waits in the queue again.
     mutating func recordRefusal(_ index: Int, refusal: Refusal, askedAt: Instant) -> Bool {
         guard let entry = queueIndex(of: index) else { return false }
         queues[entry].busySince = .distantFuture
@@ -191,19 +205,20 @@ extension LocalQueues {
         queueIndex(of: index).flatMap { queues[$0].latestRefusal }
     }
 
-    /// Forgets that the head of a request's contention found the nodes unavailable, so that its next attempt gives the answer.
+    /// Discards the local queue's cached refusal if that refusal reports an outage. The queued session then waits for
+    /// the result of a new attempt, instead of failing with the old error.
     mutating func forgetOutage(aheadOf index: Int) {
         guard let entry = queueIndex(of: index), queues[entry].latestRefusal?.isOutage == true else { return }
         queues[entry].latestRefusal = nil
     }
 
-    /// See ``LocalQueue/hasOverdue``.
+    /// Accesses ``LocalQueue/hasOverdue`` of the local queue that contains this session.
     subscript(hasOverdueWith index: Int) -> Bool {
         get { queueIndex(of: index).map { queues[$0].hasOverdue } ?? false }
         set { if let entry = queueIndex(of: index) { queues[entry].hasOverdue = newValue } }
     }
 
-    /// The queue of a request's contention, oldest first.
+    /// Returns the sessions behind the head in this session's local queue, oldest first.
     func waiters(with index: Int) -> [Int] { queueIndex(of: index).map { Array(queues[$0].waiters.all) } ?? [] }
 }
 
@@ -214,12 +229,14 @@ extension LocalQueues {
         queueIndex(of: index).map { queues[$0].subscribed != nil } ?? false
     }
 
-    /// Whether the process listens to a request's resource, or is below its limit and can begin to.
+    /// Whether the process is subscribed to the session's resource, or can still subscribe without exceeding
+    /// ``Limits/watchedResources``.
     func canListen(for index: Int) -> Bool {
         queues.listeningCount < Limits.watchedResources || isListening(for: index)
     }
 
-    /// Subscribes to the channels of a request's resource, until the resource has not been wanted for a while.
+    /// Subscribes to the channels of a session's resource. The subscriptions last until the local queue has been empty
+    /// for a while.
     mutating func listen(for index: Int, effects: inout Effects) {
         guard !isListening(for: index), canListen(for: index), let entry = makeQueue(for: index) else { return }
         queues.beginListening(entry)
@@ -250,7 +267,7 @@ extension LocalQueues {
 
     var listeningHeads: [Int] { queues.listening.compactMap { queues[$0].head } }
 
-    /// The heads that a message about this name concerns.
+    /// Returns the heads of the local queues that listen for notifications about this resource.
     func heads(listeningTo name: ResourceKey) -> [Int] {
         queues.listeners(to: name).compactMap { queues[$0].head }
     }
@@ -268,7 +285,8 @@ extension LocalQueues {
         }
     }
 
-    /// Ends a contention without requests. A worker often asks again at once, so subscriptions stay for a while.
+    /// Removes an empty local queue. A queue with subscriptions is kept for a while first, because a worker often
+    /// requests the same lock again immediately.
     private mutating func retire(_ index: Int, effects: inout Effects) {
         guard queues[index].subscribed != nil else { return remove(index, effects: &effects) }
         let end = effects.now + Limits.localQueueLinger
@@ -286,10 +304,10 @@ extension LocalQueues {
     }
 }
 
-// MARK: - For the check of the engine
+// MARK: - Invariant checks
 
 extension LocalQueues {
-    /// Whether the request is a head, or in a queue.
+    /// Whether the session is tracked here: alone on its resource, as the head of a local queue, or behind the head.
     func contains(_ index: Int) -> Bool {
         switch member(index) {
         case .none: false

@@ -1,31 +1,42 @@
-/// The time for which a request waits for the nodes, and not for another holder.
+/// The extra time that a request may wait for unavailable nodes, in addition to its wait for another holder.
 ///
-/// A stall, a reconnect or a quarantine ends by itself, and soon. To fail every request meanwhile would turn a pause into an outage. The rule:
-/// *while no attempt can win for one of these reasons, the request's wait stands still, for the ``Policy/quorumWait`` and one quarantine
-/// in all.* Each request has that time for itself, so one that comes just before the nodes are back does not fail. Requests would pile up
-/// in a long outage, so they wait for a node only during its ``Policy/outageWindow``.
+/// A stall, a reconnect or a quarantine soon ends by itself. Failing every request meanwhile would turn a short
+/// disruption into an outage of the application. The rule: *while such a disruption blocks all attempts, the request's
+/// deadline is extended. The total extension is at most ``Policy/quorumWait`` plus one quarantine.*
+///
+/// Each request has its own allowance, so a request that arrives just before the nodes are back does not fail.
+///
+/// Requests stop waiting for a node once it has been down for ``Policy/outageWindow``. Otherwise they would pile up
+/// during a long outage.
 struct OutageAllowance: Sendable {
-    /// When the last one has ended, or is expected to.
+    /// The actual or expected end of the latest outage.
     private(set) var end = Instant.distantPast
-    /// By how much the request's deadline has been moved.
+    /// The total time by which the request's deadline has been extended.
     private var total = Nanoseconds.zero
 
     var hasOccurred: Bool { end != .distantPast }
 
-    /// Until when the wait can stand still, if the deadline may move by this much in all.
+    /// Returns the time at which the request must stop waiting for unavailable nodes. `allowance` is the maximum total
+    /// extension of the request's deadline.
     func limit(for request: borrowing AcquireRequest, allowance: Nanoseconds, at context: borrowing Context) -> Instant
     {
         max(end, context.now) + (allowance - spent(by: request, at: context))
     }
 
-    /// Attempts that ran past the deadline count too. Otherwise a slow server would revive a request again and again. Before the first
-    /// interruption, only one node timeout can have been spent on the nodes. The rest is a pause of this process.
+    /// Returns the part of the allowance that is used up.
+    ///
+    /// Any time past the request's deadline counts as used. Otherwise a slow server could keep the request waiting
+    /// forever.
+    ///
+    /// Before the first outage, the result is capped at one node timeout. A request that is further past its deadline
+    /// was delayed by a pause of this process, not by the nodes.
     private func spent(by request: borrowing AcquireRequest, at context: borrowing Context) -> Nanoseconds {
         let overrun = max(context.now - request.deadline, .zero)
         return hasOccurred ? total + overrun : min(overrun, context.policy.nodeTimeout)
     }
 
-    /// Takes a new estimate of the end, and moves the request's deadline by the difference: backwards if the nodes are back early.
+    /// Records a new estimate of the outage's end, and moves the request's deadline by the difference. The deadline
+    /// moves earlier if the nodes recover sooner than expected.
     mutating func update(_ request: inout AcquireRequest, until estimate: Instant, at context: borrowing Context) {
         let now = context.now
         let change = estimate - max(end, now)

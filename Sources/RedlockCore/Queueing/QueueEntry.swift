@@ -1,23 +1,26 @@
-/// What a request remembers of the nodes' wait queues, from one attempt to the next.
+/// A session's place in the nodes' wait queues, kept from one attempt to the next.
 ///
-/// If each node ordered its waiters by their arrival there, the nodes would disagree about who is next. The rule: *a request brings
-/// its order along: the time of its arrival by the nodes' clocks, which stays the same in all its attempts.* Each attempt renews its
-/// entry, so that of a dead waiter expires. A ``WaitQueue`` can only refuse, so losing it costs order and never safety.
+/// If each node ordered its waiters by their arrival there, the nodes would disagree about who is next. The rule: *the
+/// client sends the same sort key to all nodes, in every attempt. That key is the time at which the request was made,
+/// by the nodes' clocks.* Each attempt renews the queue entry, so the entry of a dead waiter expires. A ``WaitQueue``
+/// can only refuse, so losing a queue affects fairness but never safety.
 struct QueueState: Sendable {
-    /// What the commands of the last attempt say. The order is `last` until the nodes' clocks are known.
+    /// The queue entry that is sent with the commands of the latest attempt. The entry's order is `last` until the
+    /// nodes' clocks are known.
     private(set) var entry = WaitQueue.Entry()
-    /// The number of waiters ahead that was reported last.
+    /// The number of waiters ahead, as last reported in a `queued` event.
     private var reportedAhead: Int?
 
-    /// Whether the last attempt joins the queues of the nodes that refuse it.
+    /// Whether the latest attempt joins the wait queues of the nodes that refuse it.
     var hasEntries: Bool { entry.milliseconds > 0 }
-    /// What a release says to take the request out of a queue.
+    /// The entry to send with a release, to remove the request from a wait queue.
     var leavingEntry: WaitQueue.Entry { WaitQueue.Entry(order: entry.order) }
 
     /// Prepares the entry for an attempt that begins now.
     mutating func updateEntry(for request: AcquireRequest, requestedAt: Instant, waits: Bool, effects: inout Effects) {
         if let arrival = effects.nodes.wallClock(at: requestedAt, into: &effects.batch) {
-            // After the nodes' clocks were set back, all later requests would come first.
+            // If the nodes' clocks were set back, later requests get earlier arrival times and would all overtake this
+            // request. So leave the wait queues, and rejoin with an arrival time from the corrected clocks.
             if entry.order.arrival > arrival + ClockWatch.interval {
                 leave(on: effects.nodes.all, for: request, effects: &effects)
                 entry.order = .last
@@ -26,7 +29,8 @@ struct QueueState: Sendable {
                 entry.order = WaitQueue.Order(arrival: arrival, random: effects.context.random())
             }
         }
-        // The entry outlasts any pause between two attempts, but not the wait.
+        // The queue entry must outlast the longest backoff between two attempts, but expire soon after the request's
+        // deadline.
         let left = request.deadline - effects.now
         let lifetime = min(effects.policy.fallbackDelay * 2, left) + Limits.entryMargin
         let hasEntries = waits && left > .zero && entry.order != .last
@@ -40,7 +44,8 @@ struct QueueState: Sendable {
         reportedAhead = refusal.waitersAhead
     }
 
-    /// Takes the request out of the queues, where no release of its own does. The command has a new owner ID, so it deletes no key.
+    /// Removes the request from the wait queues of `nodes` without releasing a lock. The command is a release with a
+    /// fresh owner ID, so it deletes no key.
     func leave(on nodes: NodeSet, for request: AcquireRequest, effects: inout Effects) {
         guard entry.order != .last else { return }
         let targets = nodes.intersection(effects.nodes.responsive(at: effects.context))

@@ -1,7 +1,8 @@
-// The evidence that goes with a refusal. No decision depends on it.
+// Diagnostic details that are added to a refusal. No decision depends on them.
 
 extension Refusal {
-    /// Shows the votes of recovering nodes as failed, if the attempt has failed only because they do not count.
+    /// Marks the votes of recovering nodes as `failed` in this refusal. Does nothing unless the attempt was refused
+    /// only because those votes did not count toward the quorum.
     mutating func explainRecovery(
         of recovering: NodeSet, in tally: Tally, for workload: Workload, effects: borrowing Effects
     ) {
@@ -12,7 +13,7 @@ extension Refusal {
         }
     }
 
-    /// Blames a pause of this process, if one was long enough.
+    /// Attributes the failure to a pause of this process, if there was a pause long enough to explain it.
     mutating func explainPause(during attempt: Attempt, ttl: Nanoseconds, at context: borrowing Context) {
         if reason == .unavailable { pause = context.pauseExplainingTimeouts(since: attempt.start) }
         guard reason == .expired, let sum = context.pauseExplainingExpiry(since: attempt.start, ttl: ttl) else {

@@ -1,19 +1,21 @@
-/// Why an attempt was refused, and what follows from that for the request.
+/// The reasons why an attempt was refused, and the decision whether and when to retry.
 ///
-/// The votes alone decide that an attempt is lost. What the nodes say beside them decides what the caller is told, and whether another
-/// attempt is of use: ``Blockers`` tell a holder from split votes.
+/// The votes alone decide that an attempt has failed. The details in the nodes' replies decide which error the caller
+/// gets, and whether a retry is useful: ``Blockers`` distinguishes a real holder from split votes.
 struct RefusalDetails: Sendable {
-    /// Whether a node that refuses says why. After a plain SET it does not.
+    /// Whether the nodes' refusals name a blocker. The reply to a plain SET does not.
     private var areExplained = false
     private(set) var blockers = Blockers()
-    /// How many attempts in a row have found no holder, with this one once it has failed.
+    /// The number of consecutive attempts that ended in split votes, including the current attempt once it has failed.
     private var splits: UInt8 = 0
-    /// The nodes that have notified the request while they were being asked.
+    /// The nodes that sent a notification while the attempt was in flight.
     private var notified = NodeSet()
-    /// The nodes whose notification makes the next attempt earlier. A node that refuses after the decision is not added.
+    /// The nodes that blocked the last attempt. A notification from one of these nodes triggers an early retry.
+    /// Refusals that arrive after the attempt has failed do not change this set.
     private var awaited = NodeSet()
 
-    /// Begins an attempt that is no plain SET. Forgets the last attempt, but not what several attempts in a row have shown.
+    /// Resets the details for a new attempt that is not a plain SET. The count of split votes and the permits known to
+    /// be held are kept.
     mutating func beginAttempt() {
         var next = RefusalDetails()
         next.areExplained = true
@@ -22,15 +24,17 @@ struct RefusalDetails: Sendable {
         self = next
     }
 
-    /// Records why a node refused. An obstacle that does not fit the mode counts as a holder.
+    /// Records why a node refused. If the reason does not fit the request's lock mode, the node is assumed to have an
+    /// ordinary holder.
     mutating func record(_ answer: Answer, of node: Int, mode: Mode, at now: Instant) {
         if areExplained { blockers.add(answer, of: node, mode: mode, at: now) }
     }
 
-    /// Why an attempt is lost; nil while missing votes can still show a holder.
+    /// Returns the reason why an attempt failed. Returns nil to wait for more votes, if those could still show that one
+    /// client holds the lock.
     func reason(for tally: Tally, quorum grants: GrantQuorum) -> Refusal.Reason? {
         let quorum = grants.majority
-        // It is an outage, and not contention, if a quorum is out of reach whatever the others say.
+        // Report an outage, not contention, if the failed nodes alone make a quorum impossible.
         guard !grants.isOutOfReach(failed: tally.failed) else { return .unavailable }
         let mayShowHolder =
             areExplained && !blockers.haveQuorum(quorum) && blockers.haveQuorum(quorum, with: tally.pending)
@@ -41,9 +45,10 @@ struct RefusalDetails: Sendable {
 // MARK: - The next attempt
 
 extension RefusalDetails {
-    /// Decides whether another attempt follows, and marks the refusal if its votes were split.
+    /// Decides whether to retry, and sets `refusal.isSplit` if the votes were split between competing clients.
     ///
-    /// Split votes are repeated even after the deadline, for the ``Policy/quorumWait`` at most. If they stay split, the refusal becomes `unavailable`.
+    /// After split votes, the request may retry for up to ``Policy/quorumWait`` past its deadline. If the votes are
+    /// still split then, the request fails as `unavailable`.
     mutating func decideRetry(
         of attempt: Attempt, for request: AcquireRequest, outageEnd: Instant, marking refusal: inout Refusal,
         at context: borrowing Context
@@ -58,10 +63,12 @@ extension RefusalDetails {
             return true
         }
         if blockers.haveQuorum(context.policy.quorum) {
-            // A search for a free permit that has only met holders is no outage.
+            // A quorum of nodes names one holder, or has earlier waiters, so keep the reason `heldByAnother`. This also
+            // applies to a semaphore request that has given up its search for a free permit.
             splits = 0
         } else if isSplit, areExplained {
-            // If its only attempt was a plain SET, the request cannot know better.
+            // The votes are still split after the last retry, so report an outage. This does not apply to a plain SET
+            // (`areExplained` is false): its replies name no holder, so the lock may really be held.
             refusal.isSplit = true
             refusal.reason = .unavailable
         }
@@ -69,7 +76,7 @@ extension RefusalDetails {
         return hasAttempts && (context.now < request.deadline || askedDuringOutage)
     }
 
-    /// Returns when to ask again, by the rule in Backoff.swift.
+    /// Returns the time of the next attempt, following the rule in Backoff.swift.
     mutating func planNextAttempt(
         after attempt: Attempt, refusal: Refusal, polls: Bool, outageEnd: Instant, at context: inout Context
     ) -> Instant {
@@ -77,14 +84,16 @@ extension RefusalDetails {
         let random = context.random()
         let fallback = context.policy.fallbackDelay
         guard refusal.reason == .heldByAnother else {
-            // Many requests may wait for the end of a quarantine, and none gains by asking before.
+            // If all failed nodes are in quarantine, wait for the quarantine to end, but no longer than the fallback
+            // delay. Earlier retries cannot succeed, and would only add load.
             let awaitsQuarantine =
                 now < outageEnd && attempt.tally.failed.allSatisfy { attempt.tally[$0].isQuarantined }
             let delay = awaitsQuarantine ? outageEnd - now : context.policy.retryDelay(random: random)
             return now + min(delay, fallback)
         }
         guard !refusal.isSplit else {
-            // This permit has a holder, and another is free. After a pause, that would no longer be known.
+            // The requested permit is held, but the nodes report another permit as free. Retry immediately, before
+            // another client takes the free permit.
             if blockers.haveQuorum(context.policy.quorum) { return now }
             return now
                 + Rules.splitDelay(after: splits, roundTrip: now - attempt.start, atMost: fallback, random: random)
@@ -98,21 +107,24 @@ extension RefusalDetails {
         return min(blockers.firstExpiry, now + delay)
     }
 
-    /// Notes that a node may be free. Returns whether to ask all nodes again.
+    /// Handles a node's notification that the lock may be free. Returns whether to start a new attempt.
     ///
-    /// Only the nodes that blocked the last attempt count. Otherwise waiters would wake each other by
-    /// releasing their failed attempts on the nodes that the holder lacks.
+    /// Notifications count only from the nodes that blocked the last attempt. On the other nodes, each failed attempt
+    /// sets a key and releases it again, which also sends a notification. If waiters reacted to those, they would keep
+    /// waking each other.
     ///
-    /// - Parameter isTurn: Whether the node keeps the lock for this request. That also ends a pause after split votes.
+    /// - Parameter isTurn: Whether the node has reserved the lock for this request. Such a notification also ends a
+    ///   backoff after split votes.
     mutating func receiveNotification(from node: Int, isTurn: Bool, for machine: borrowing LockMachine) -> Bool {
         if machine.isAcquiring { notified.insert(node) }
         return awaited.contains(node) || isTurn && splits > 0
     }
 
-    /// The permits among which the next attempt chooses.
+    /// Returns the semaphore permits that the next attempt may ask for.
     ///
-    /// While some permit may be free, a refusal counts as split votes, and the request tries one permit after the other. It remembers
-    /// those that turn out to be held, so that the search ends. Any other outcome starts the search again.
+    /// The request searches for a free permit by trying one after another. A permit that turns out to be held is not
+    /// tried again, so that the search terminates. Each failed attempt of a search increments `splits`, so a value of
+    /// zero means that a new search begins.
     mutating func permitsToTry(of count: UInt16, after previous: UInt16, quorum: Quorum) -> [UInt16] {
         let isNewSearch = splits == 0
         let isPreviousHeld = blockers.haveQuorum(quorum)

@@ -1,15 +1,20 @@
-/// The outcome of one request, as an answer to the queued requests for the same resource whose wait is over.
+/// The outcome of one request's attempt, reused to refuse the requests that time out in the same local queue.
 ///
-/// If each of them made a last attempt, the attempts of one process would split the votes among themselves, and a hot lock would be granted
-/// a quarter as often. But an outcome says little about another kind of request: readers keep a writer out, and not a further reader. The
-/// rule: *a refusal answers a queued request if the same kind of request asked for it during the call, or if a waiter of this process
-/// keeps that request out. A grant answers the requests that cannot share the lock.* An outage answers every request.
+/// If each of those requests made its own last attempt, they would split the votes among themselves, and a hot lock
+/// would be granted a quarter as often. But an outcome does not fit every request: readers block a writer, but not
+/// another reader. The rule: *an attempt's outcome applies to a queued request only in these cases:*
+///
+/// - The attempt failed because of an outage.
+/// - The attempt was granted, and the queued request cannot share the lock with that holder.
+/// - The attempt was refused, had the same lock mode, and began after the queued request arrived.
+/// - An earlier waiter of this process blocks the queued request.
 struct SharedRefusal: Sendable {
-    /// What a queued request is told.
+    /// The refusal that a queued request receives.
     private(set) var refusal: Refusal
-    /// What the request wanted that had this outcome.
+    /// The lock mode of the request whose attempt had this outcome.
     private let want: Want
-    /// When that request asked the nodes. The lock may have been released between then and the arrival of the votes.
+    /// The time at which the original attempt was sent. A refusal proves nothing for a request that arrived later,
+    /// because the lock may have been released in between.
     private let askedAt: Instant
 
     init(_ refusal: Refusal, of want: Want, askedAt: Instant) {
@@ -31,7 +36,9 @@ struct SharedRefusal: Sendable {
 
     var isOutage: Bool { refusal.reason != .heldByAnother }
 
-    /// - Parameter waiters: What the requests ahead of this one want, as far as they have time left.
+    /// Whether this refusal is also a correct result for the queued `session`.
+    ///
+    /// - Parameter waiters: The lock modes of the requests ahead of `session` whose deadlines have not passed.
     func answers(_ session: borrowing LockSession, behind waiters: [Want]) -> Bool {
         let wanted = session.want
         if isOutage || waiters.contains(where: { $0.keepsOut(wanted) }) { return true }
@@ -41,7 +48,8 @@ struct SharedRefusal: Sendable {
 }
 
 extension Want {
-    /// Whether a waiter for this comes before a later request. It does not if they can share the lock, or the later one may use more permits.
+    /// Whether a waiter in this mode blocks a later request. Readers do not block each other. On a semaphore, a later
+    /// request with a higher permit limit is not blocked, because it can use permits that the waiter cannot.
     fileprivate func keepsOut(_ later: Want) -> Bool {
         guard let permits, let laterPermits = later.permits else { return !canShare(with: later) }
         return laterPermits <= permits

@@ -1,4 +1,4 @@
-/// What a request waits for until it has its answer: a state machine.
+/// The state machine of a pending request, from its arrival until it is granted or refused.
 ///
 ///                  behind another request           its deadline passes
 ///     arrival ─────────────────────────────▶ queued ────────────────────▶ overdue
@@ -13,27 +13,31 @@
 ///           │ a notification, or the timer       │ the attempt fails
 ///           └────────────── backoff ◀────────────┘
 ///
-/// A request passes through `capacity` at once unless the nodes are busy. If its time there runs out, that counts as a failed attempt. On
-/// stores without wait queues, a turn may begin with a `backoff`. A companion gets its turn while it is still in the queue.
+/// A request passes through `capacity` immediately unless the nodes are busy. A timeout in that state is treated as a
+/// failed attempt. On stores without wait queues, a turn may begin with a `backoff`. ``Companions`` get their turn
+/// while they are still in the local queue.
 ///
-/// A failed attempt ends the request if it has no time or attempts left. In `queued` and `overdue`, a request is refused without an attempt
-/// of its own, by a ``SharedRefusal``, and in `backoff` by a ``HolderLookup``. A cancellation or a shutdown ends every state.
+/// A failed attempt ends the request if no time or attempts are left. A request can also be refused without an attempt
+/// of its own: in `queued` and `overdue` by a ``SharedRefusal``, and in `backoff` by a ``HolderLookup``. A cancellation
+/// or a shutdown ends the request in any state.
 ///
-/// Only this file changes the state. ``LocalQueues`` keeps the order of the requests for each resource, and the ``Backlog`` keeps the order of
-/// those that wait for capacity.
+/// Only this file changes the state. ``LocalQueues`` orders the requests for each resource, and the ``Backlog`` orders
+/// the requests that wait for capacity.
 enum Wait: Hashable, Sendable {
-    /// Other requests of this process are ahead.
+    /// The session is in the local queue, behind other requests of this process.
     case queued
-    /// The request is still queued after its deadline, because no answer is known yet.
+    /// The request's deadline has passed in the local queue. The request waits for the result of the next attempt on
+    /// its resource, to learn whether the lock is available.
     case overdue
-    /// The attempt is in the ``Backlog``, and fails at this instant.
+    /// The attempt is waiting in the ``Backlog``, and times out at the given instant.
     case capacity(until: Instant)
-    /// An attempt is under way.
+    /// An attempt is in flight, and the session is waiting for the nodes' votes.
     case votes
-    /// The next attempt begins at this instant, or earlier after a notification.
+    /// The next attempt begins at the given instant, or earlier if a notification arrives.
     case backoff(until: Instant)
 
-    /// When the state ends unless something else happens. The ``LockMachine`` has the deadlines of an attempt.
+    /// Returns the time at which this state times out. The deadlines of an attempt in flight are kept by the
+    /// ``LockMachine``.
     func end(for request: borrowing AcquireRequest) -> Instant {
         switch self {
         case .queued: request.deadline
@@ -54,15 +58,18 @@ enum Wait: Hashable, Sendable {
 // MARK: - In the queue
 
 extension Sessions {
-    /// arrival → queued, or its turn
+    /// Adds a new session to the local queue of its resource. The session either gets its turn immediately, or waits in
+    /// the state `queued`.
     mutating func enqueue(_ index: Int, effects: inout Effects) {
         let key = ResourceKey(bytes: table[index].request.key, isList: table[index].request.mode == .several)
-        // Behind a holder of this process, the request waits for that holder, and not for the nodes.
+        // Extend the deadline for an outage, unless this process holds the lock. In that case the request is waiting
+        // for the holder, not for the nodes.
         if !isHolder(localQueues.head(of: key)) { table[index].updateOutageAllowance(effects) }
         guard let count = localQueues.join(index, key: key, wanting: table[index].want, at: effects.now) else { return }
         effects.reportStep(.queued(table[index].id, behind: count))
         guard table[index].request.deadline > effects.now else { return endWait(of: index, effects: &effects) }
-        // Its first attempt must come before the waiters of other processes that arrive later, so it needs an order.
+        // Prepare the request's entry for the nodes' wait queues now, while it still waits locally. Its first attempt
+        // can then rank ahead of requests that other processes made later.
         if effects.policy.hasQueues {
             table[index].queue = QueueState()
             effects.nodes.sampleClocks(&effects.batch)
@@ -71,13 +78,16 @@ extension Sessions {
 
     private func isHolder(_ index: Int?) -> Bool { index.map { table[$0].machine.hasLease } ?? false }
 
-    /// What is ahead of a request in this process; nil unless it is queued.
+    /// Returns whether the head of the session's local queue holds the lock (`holder`) or is still trying to acquire it
+    /// (`contender`). Returns nil if the session is not queued.
     func ahead(of index: Int) -> Refusal.Ahead? {
         guard localQueues.isQueued(index) else { return nil }
         return isHolder(localQueues.head(for: index)) ? .holder : .contender
     }
 
-    /// The latest outcome for a request's resource; nil if none is known.
+    /// Returns the refusal for requests that time out in this session's local queue. If the head of the queue holds the
+    /// lock, the refusal reports that holder. Otherwise the result is the nodes' latest refusal, or nil if there is
+    /// none.
     private func sharedRefusal(for index: Int) -> SharedRefusal? {
         guard let head = localQueues.head(for: index), isHolder(head) else {
             return localQueues.latestRefusal(for: index)
@@ -85,7 +95,8 @@ extension Sessions {
         return SharedRefusal(behind: table[head])
     }
 
-    /// What the head of a request's contention wants, if it waits for the lock and has time left.
+    /// Returns the lock mode of the first session in the local queue, as an array of one element. The array is empty if
+    /// that session is no longer waiting, or is past its deadline.
     private func waitingHead(for index: Int, at now: Instant) -> [Want] {
         guard let head = localQueues.head(for: index), table[head].machine.isUndecided,
             now < table[head].request.deadline
@@ -93,7 +104,8 @@ extension Sessions {
         return [table[head].want]
     }
 
-    /// queued → refused, or overdue if no answer is known that is true for this request
+    /// Handles the deadline of a queued request. If a ``SharedRefusal`` shows that the request cannot have the lock,
+    /// the request is refused. Otherwise it becomes `overdue`, and waits for the result of the next attempt.
     private mutating func endWait(of index: Int, effects: inout Effects) {
         let shared = sharedRefusal(for: index)
         if let shared, shared.answers(table[index], behind: waitingHead(for: index, at: effects.now)) {
@@ -104,21 +116,26 @@ extension Sessions {
         hurryHead(of: index, at: effects.context)
     }
 
-    /// Hurries the head of a contention while a request is overdue, because that request depends on the head's next outcome.
+    /// Shortens the backoff or the backlog timeout of the first session in the local queue, if a request behind it is
+    /// past its deadline. That request needs the result of the first session's next attempt before it can finish.
     private mutating func hurryHead(of index: Int, at context: borrowing Context) {
         guard localQueues[hasOverdueWith: index], let head = localQueues.head(for: index) else { return }
         switch table[head].wait {
         case .capacity: table[head].wait.shorten(to: context.now + Backlog.shortestWait(context.policy))
-        // Without a refusal, the backoff follows split votes, and must not be cut short.
+        // Shorten a backoff after a refusal, but never after split votes. After split votes, `latestRefusal` is nil.
         case .backoff where localQueues.latestRefusal(for: index) != nil: table[head].wait.shorten(to: context.now)
         default: break
         }
     }
 
-    /// overdue → refused, or its turn. Call it with the request that has just had an outcome.
+    /// Resolves the *overdue* requests, which are still queued after their deadline. Called when the attempt of session
+    /// `index` has finished.
     ///
-    /// If the head has been granted or goes on waiting, its next outcome may be far off. So no request stays overdue then: one that gets no
-    /// answer can share the lock with all that are ahead, and makes its last attempt beside them.
+    /// An overdue request is refused if the ``SharedRefusal`` shows that it cannot have the lock. Otherwise the request
+    /// normally waits for the result of the next attempt.
+    ///
+    /// The next attempt may be far off if session `index` remains the head of the queue. In that case, the overdue
+    /// request makes a last attempt of its own, or is refused if the lock has no room for another holder.
     private mutating func answerOverdue(after index: Int, effects: inout Effects) {
         guard exchange(&localQueues[hasOverdueWith: index], with: false),
             let shared = sharedRefusal(for: index)
@@ -147,10 +164,10 @@ extension Sessions {
 // MARK: - Attempts
 
 extension Sessions {
-    /// Gives their turns to the requests that ``LocalQueues`` has chosen.
+    /// Starts the attempt or the backoff of each session whose turn has come in its local queue.
     ///
-    /// A turn can lead to further turns, as when an attempt fails at once. They join this loop. Only `applyChanges` may call it, or the
-    /// stack would grow with the length of the queue.
+    /// If an attempt fails immediately, further sessions may get their turn, and the same loop handles them. Call this
+    /// method only from `applyChanges`. If called from elsewhere, it could recurse once for each queued session.
     mutating func takeTurns(effects: inout Effects) {
         while let (index, turn) = localQueues.nextTurn() {
             switch turn {
@@ -161,7 +178,7 @@ extension Sessions {
         }
     }
 
-    /// queued, overdue or backoff → capacity
+    /// Starts an attempt, or adds it to the backlog if the nodes are busy (queued, overdue or backoff → capacity).
     private mutating func tryNow(_ index: Int, effects: inout Effects) {
         guard backlog.mustWait(effects.nodes, at: effects.context) else {
             return beginAttempt(index, effects: &effects)
@@ -173,12 +190,12 @@ extension Sessions {
         hurryHead(of: index, at: effects.context)
     }
 
-    /// capacity → votes
+    /// Sends an attempt to the nodes (capacity → votes).
     mutating func beginAttempt(_ index: Int, effects: inout Effects) {
         precondition(!effects.batch.isShuttingDown, "cannot begin an attempt during shutdown")
         table[index].wait = .votes
         let token = counters.propose(for: table[index].request, at: effects.now)
-        // A plain SET until there is contention, because it costs a node least.
+        // Use a plain SET until there is contention, because SET is the cheapest command for a node.
         let isContended =
             table[index].machine.attempt.number > 0 || table[index].request.mode != .exclusive
             || table[index].queue != nil || localQueues.isListening(for: index)
@@ -191,24 +208,28 @@ extension Sessions {
         followUp(table[index].acquire(acquisition, effects: &effects), of: index, effects: &effects)
     }
 
-    /// capacity → refused, backoff or queued, as after an attempt that all nodes have failed
+    /// Fails an attempt that the backlog could not admit in time, as if all nodes had failed (capacity → refused,
+    /// backoff or queued).
     private mutating func failWithoutCapacity(_ index: Int, effects: inout Effects) {
         backlog.reportOverload(&effects.batch)
         backlog.remove(index)
         followUp(table[index].failWithoutCapacity(effects: &effects), of: index, effects: &effects)
     }
 
-    /// votes → granted, refused, backoff or queued. The outcome also answers the overdue requests for the resource.
+    /// Handles the outcome of an attempt (votes → granted, refused, backoff or queued). Also resolves the requests in
+    /// the same local queue that are past their deadline and were waiting for this outcome.
     mutating func followUp(_ outcome: LockSession.Outcome?, of index: Int, effects: inout Effects) {
         switch outcome {
         case nil: return
         case .granted: recordGrant(to: index, effects: &effects)
         case .refused(let refusal):
-            // A companion leaves at once, because a grant to the head would admit it again.
+            // `recordRefusal` returns true if the session is still in the local queue (see ``Companions``). The session
+            // has ended, so remove it now. Otherwise the queue could give it another turn.
             if recordRefusal(refusal, of: index, effects: &effects) { localQueues.leave(index) }
         case .retry(let refusal):
             permits.giveBack(index)
-            // This comes first, because it gives a lone request the contention that keeps the refusal.
+            // Subscribe before recording the refusal. For a request that is alone on its resource, subscribing creates
+            // the local queue that stores the refusal.
             if refusal.reason == .heldByAnother,
                 table[index].request.deadline > effects.now + Limits.shortestWatchedWait
             {
@@ -223,20 +244,23 @@ extension Sessions {
     }
 
     private mutating func recordGrant(to index: Int, effects: inout Effects) {
-        // Renewals are staggered only if there are more leases than the smallest in-flight limit can renew at once.
+        // Spread the renewals over time once this process holds `groupSize` leases. With fewer leases, all renewals can
+        // be sent at once without exceeding the initial in-flight limit.
         let groupSize = effects.policy.inFlightLimit.lowerBound
         if table.heldCount >= groupSize {
             Backlog.staggerFirstRenewal(of: &table[index].machine, group: index / groupSize)
         }
         localQueues.recordGrant(index, at: effects.now)
         if !localQueues.isQueued(index) { answerOverdue(after: index, effects: &effects) }
-        // A shared holder leaves, so that the next request may ask.
+        // A reader or permit holder leaves the local queue, so that the next request can start its attempt.
         if table[index].request.mode.hasSharedHolders { localQueues.leave(index) }
     }
 
-    /// Split votes answer no other request, until they count as an outage.
+    /// Shares a refusal with the other requests in the local queue. Split votes are not shared, unless the refusal
+    /// reports them as an outage.
     ///
-    /// - Returns: Whether the request was a companion, and now waits in the queue.
+    /// - Returns: Whether the session made its attempt while still in the local queue (see ``Companions``), and now
+    ///   waits there again.
     @discardableResult
     private mutating func recordRefusal(_ refusal: Refusal, of index: Int, effects: inout Effects) -> Bool {
         guard !refusal.isSplit || refusal.reason != .heldByAnother else {
@@ -249,7 +273,7 @@ extension Sessions {
         return wasCompanion
     }
 
-    /// votes → backoff
+    /// Schedules the next attempt after a refusal (votes → backoff).
     private mutating func planRetry(of index: Int, after refusal: Refusal, effects: inout Effects) {
         let polls = mustPoll(index, effects: effects)
         let next = table[index].nextAttempt(after: refusal, polls: polls, effects: &effects)
@@ -258,26 +282,29 @@ extension Sessions {
         let waited = effects.now - table[index].requestedAt
         effects.reportStep(.refused(table[index].id, refusal, retryAt: retryAt, waited: waited))
         if table[index].request.deadline == .distantFuture { effects.report(.stillWaiting(table[index].id, refusal)) }
-        // An attempt in an outage may fail at once. The timer begins it, so that the stack does not grow.
+        // If the attempt failed because of contention and the retry is already due, retry here. After an outage, leave
+        // the retry to the timer: the new attempt could fail immediately, and this method would recurse without limit.
         if refusal.reason == .heldByAnother, next <= effects.now { tryNow(index, effects: &effects) }
     }
 
-    /// Whether an attempt takes a place in the nodes' wait queues.
+    /// Whether the session's next attempt joins the nodes' wait queues.
     ///
-    /// The nodes keep a free lock for the first waiter, so one that polls would leave it idle. Such a request takes a place only behind
-    /// shared holders. They can overlap forever, unless a waiter holds the new ones back.
+    /// A request that polls normally does not join. The nodes would reserve the free lock for it, and the lock would
+    /// stay unused until the next poll. The exception is a request that readers or permit holders block. That request
+    /// must join to keep new holders out, or their leases could overlap forever.
     private func joinsQueues(_ index: Int, effects: borrowing Effects) -> Bool {
         guard !localQueues.isCompanion(index) else { return false }
         return !mustPoll(index, effects: effects) || table[index].refusals.blockers.hasSharedHolders
     }
 
-    /// Whether a request polls at the retry delay, because no notification would tell it of its turn.
+    /// Whether a request must poll at the retry delay, because it would not be notified of its turn.
     private func mustPoll(_ index: Int, effects: borrowing Effects) -> Bool {
         effects.policy.hasQueues
             && !(localQueues.canListen(for: index) && effects.nodes.canNotify(effects.policy))
     }
 
-    /// A last attempt is made at the deadline, and not skipped. Only split votes lead to attempts after it.
+    /// Starts a backoff. The backoff ends at the request's deadline at the latest, so that the request makes a last
+    /// attempt then. If the deadline has already passed, as it may after split votes, the full backoff applies.
     private mutating func backOff(_ index: Int, until end: Instant, at now: Instant) {
         let deadline = table[index].request.deadline
         table[index].wait = .backoff(until: now < deadline ? min(end, deadline) : end)
@@ -287,7 +314,7 @@ extension Sessions {
 // MARK: - What ends a wait
 
 extension Sessions {
-    /// Call it at the ``Wait/end(for:)``.
+    /// Handles the timeout of a session's ``Wait`` state. Call this method at the time that ``Wait/end(for:)`` returns.
     mutating func handleEndOfWait(of index: Int, effects: inout Effects) {
         switch table[index].wait {
         case .queued:
@@ -299,7 +326,7 @@ extension Sessions {
         }
     }
 
-    /// Ends a backoff early, because the node may be free.
+    /// Ends a session's backoff early, because the lock may now be free on `node`.
     mutating func notify(_ index: Int, by node: Int, isTurn: Bool = false, effects: inout Effects) {
         guard table[index].receiveNotification(from: node, isTurn: isTurn), case .backoff = table[index].wait else {
             return
@@ -307,7 +334,8 @@ extension Sessions {
         tryNow(index, effects: &effects)
     }
 
-    /// Shortens the backoff of the waiters that have to poll from now on. Their next attempt takes them out of the nodes' wait queues.
+    /// Shortens the backoff of the waiters that can no longer be notified and must poll. Their next attempt removes
+    /// them from the nodes' wait queues.
     mutating func beginPolling(effects: inout Effects) {
         for head in localQueues.listeningHeads where mustPoll(head, effects: effects) {
             guard case .backoff = table[head].wait else { continue }
@@ -315,7 +343,8 @@ extension Sessions {
         }
     }
 
-    /// Moves the deadlines of requests by their ``OutageAllowance``. Call it when the availability of a node has changed.
+    /// Adjusts the deadline of each pending request by its ``OutageAllowance``. Call this method when the availability
+    /// of a node has changed.
     mutating func updateOutageAllowances(_ effects: borrowing Effects) {
         for index in table.used where table[index].machine.isUndecided && ahead(of: index) != .holder {
             let before = table[index].request.deadline
@@ -323,14 +352,16 @@ extension Sessions {
             let deadline = table[index].request.deadline
             switch table[index].wait {
             case .overdue: table[index].wait = .queued
-            // A pause after split votes may outlast the deadline, so only a deadline that has moved back shortens it.
+            // Shorten the backoff only if the deadline has just moved earlier. Shortening it in every case would cut
+            // off a backoff after split votes, which is allowed to end after the deadline.
             case .backoff where deadline < before: table[index].wait.shorten(to: deadline)
             default: break
             }
         }
     }
 
-    /// Acts on a ``HolderLookup`` that has found a holder, also for the requests that are queued behind this one.
+    /// Handles a ``HolderLookup`` that has found the lock held during an outage. This session and the sessions queued
+    /// behind it are now waiting for that holder, so the outage no longer extends their deadlines.
     mutating func waitForHolder(_ index: Int, refusal: Refusal, effects: inout Effects) {
         for waiter in [index] + localQueues.waiters(with: index) { table[waiter].endOutage(at: effects.context) }
         let deadline = table[index].request.deadline

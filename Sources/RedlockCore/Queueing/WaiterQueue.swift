@@ -1,24 +1,24 @@
-/// The indices of requests, in the order of their arrival. A request can leave from anywhere, in constant time.
+/// A FIFO queue of session indices. A session can be removed from any position in constant time.
 ///
-/// It is a circular list with a sentinel, so its ends need no special case.
+/// The queue is a circular doubly linked list with a sentinel, so the ends need no special case.
 struct WaiterQueue: Sendable {
-    /// Stands before the oldest request, and after the newest.
+    /// The list element that comes before the oldest session and after the newest.
     private static let sentinel = -1
 
-    /// For look-up only, because the order of a dictionary differs between runs.
+    /// The neighbors of each element. Never iterate over this dictionary, because its order differs between runs.
     private var links = [sentinel: (older: sentinel, newer: sentinel)]
 
     var count: Int { links.count - 1 }
     var isEmpty: Bool { count == 0 }
     var first: Int? { isEmpty ? nil : oldest }
 
-    /// Oldest first.
+    /// All session indices, oldest first.
     var all: some Sequence<Int> { sequence(first: oldest) { links[$0]?.newer }.prefix(count) }
 
     private var oldest: Int { links[Self.sentinel]!.newer }
     private var newest: Int { links[Self.sentinel]!.older }
 
-    /// The next newer request; nil after the newest.
+    /// Returns the session that is queued directly behind `index`, or nil if `index` is the last.
     func next(after index: Int) -> Int? { index == newest ? nil : links[index]?.newer }
 
     func contains(_ index: Int) -> Bool { links[index] != nil }
@@ -36,7 +36,7 @@ struct WaiterQueue: Sendable {
         }
         links[link.older]?.newer = link.newer
         links[link.newer]?.older = link.older
-        // An empty queue keeps no large buffer.
+        // Free the dictionary's storage once the queue is empty.
         if isEmpty { self = WaiterQueue() }
     }
 }

@@ -1,19 +1,20 @@
-/// The highest fencing token that this client has proposed or seen, by key.
+/// A cache of the highest fencing token that this client has proposed or seen for each key.
 ///
-/// Forgetting one is safe, because the nodes refuse a token that is too low. It costs a second round trip.
+/// Evicting an entry is safe, because the nodes reject a token that is too low. The only cost is a second round trip.
 struct FencingCounters: Sendable {
     private var recent: [[UInt8]: Int64] = [:]
     private var older: [[UInt8]: Int64] = [:]
 
     var count: Int { recent.count + older.count }
 
-    /// Zero if none is remembered.
+    /// Returns the highest cached token for the key, or zero if there is none.
     func highest(of key: [UInt8]) -> Int64 {
         max(recent[key] ?? 0, older[key] ?? 0)
     }
 
-    /// Returns the token that an attempt proposes; nil if the request wants none. Because it comes from the clock, tokens go on
-    /// rising even if nodes have lost their counters. A token that this client has seen is never proposed again.
+    /// Returns the fencing token for an attempt to propose, or nil if the request does not use fencing. The token is
+    /// derived from the wall clock, so tokens keep rising even if nodes have lost their counters. A token that this
+    /// client has seen is never proposed again.
     mutating func propose(for request: AcquireRequest, at now: Instant) -> Int64? {
         guard let clock = request.wallClock?.microseconds(at: now) else { return nil }
         let token = min(max(clock, highest(of: request.key) + 1), Limits.highestFencingToken)

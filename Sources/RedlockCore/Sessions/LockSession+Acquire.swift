@@ -1,7 +1,7 @@
 // Sends attempts, and carries out each ``LockMachine/AttemptAction``.
 
 extension LockSession {
-    /// How an attempt has ended. Unless it is retried, the caller has been answered.
+    /// The result of an attempt. Except for `retry`, the caller has already received the result.
     enum Outcome: Sendable {
         case granted
         case retry(after: Refusal)
@@ -11,32 +11,39 @@ extension LockSession {
     /// Sends `SET key ownerID NX PX ttl` to all nodes, or the script that also handles waiters and fencing.
     mutating func acquire(_ acquisition: Verb.Acquisition, effects: inout Effects) -> Outcome? {
         machine.beginAttempt(as: effects.newOwnerID(), proposedToken: acquisition.proposedToken, at: effects.context)
-        // Only a first attempt is plain. It has nothing to reset, and a write would allocate the box.
+        // Reset `refusals` from the previous attempt. A plain SET is always the first attempt, so skip the reset there,
+        // which saves a heap allocation.
         if acquisition != .plain { refusals.beginAttempt() }
         var command = command(.acquire(milliseconds: request.ttl.millisecondsRoundedUp, acquisition))
         command.entry = queue?.entry
-        // An attempt may be refused before a command is sent again, and would then lack its queue entry on that node. An uncontended
-        // first attempt does not load its script, because it would overtake a release that has to be sent again.
+        // Under contention, send the script's source if the node may not have cached it. A resend after a NOSCRIPT
+        // error could be too late for this attempt, and the request would not join that node's wait queue.
+        //
+        // An uncontended first attempt sends only the digest, to stay in order with an earlier release. If the node has
+        // lost its scripts, that release fails with NOSCRIPT and is resent. An acquire that included the source would
+        // run before the resent release.
         let isContended = machine.attempt.number > 1 || effects.nodes.wantsSubscriptions
         if queue?.hasEntries == true, isContended { command.scriptMode = .loaded }
         return askAllNodes(command, effects: &effects)
     }
 
-    /// Takes over the lease of a ticket, by one attempt with its owner ID. The command is `extend`, which never sets a key, so it
-    /// cannot take what another client has.
+    /// Takes over the lease that a ticket describes, in a single attempt with the ticket's owner ID. The attempt sends
+    /// `extend`, which never creates a key, so an adoption cannot steal another client's lock.
     mutating func adopt(_ adoption: Adoption, effects: inout Effects) -> Outcome? {
         precondition(request.maximumAttempts == 1, "an adoption must have exactly one attempt")
         self.adoption = adoption
         machine.beginAttempt(as: adoption.ownerID, at: effects.context)
-        // The previous holder may have set the key on any node, also on one that cannot be asked now.
+        // Mark all nodes for the later release, because the previous holder may have set the key on any node, even one
+        // that is unreachable now.
         machine.recordSent(to: effects.nodes.all)
         var command = command(.extend(milliseconds: request.ttl.millisecondsRoundedUp))
-        // On a slow node, the only attempt has no time to load the script in a second round trip.
+        // Send the script's source, to avoid a second round trip for loading the script. On a slow node, that delay
+        // could make the adoption's only attempt time out.
         command.scriptMode = .source
         return askAllNodes(command, effects: &effects)
     }
 
-    /// Fails an attempt that the ``Backlog`` could not admit in time. It asks no node.
+    /// Fails an attempt that the ``Backlog`` could not admit in time. No command is sent.
     mutating func failWithoutCapacity(effects: inout Effects) -> Outcome? {
         machine.beginAttempt(as: effects.newOwnerID(), at: effects.context)
         refusals.beginAttempt()
@@ -56,7 +63,8 @@ extension LockSession {
 // MARK: - Votes
 
 extension LockSession {
-    /// Counts a vote on the last attempt. A grant that comes after the decision gives the lease one more confirmed node.
+    /// Records a node's vote on the latest attempt. A grant that arrives after the lock was acquired adds the node to
+    /// ``ConfirmedKeys``.
     mutating func recordVote(_ vote: Vote, answer: Answer?, from node: Int, effects: inout Effects) -> Outcome? {
         if let answer, case .refused = answer {
             refusals.record(answer, of: node, mode: request.mode, at: effects.now)
@@ -81,7 +89,8 @@ extension LockSession {
         return carryOut(action, effects: &effects)
     }
 
-    /// An adoption only renews keys, and renewals count on a recovering node too.
+    /// Returns the quorum that this attempt needs. Adopting another process's lease needs only a plain majority,
+    /// because it only renews existing keys. The stricter rules for recovering nodes do not apply to renewals.
     private func grantQuorum(_ effects: borrowing Effects) -> GrantQuorum {
         guard adoption == nil else { return GrantQuorum(majority: effects.policy.quorum, voters: effects.nodes.all) }
         var quorum = effects.nodes.grantQuorum(
@@ -124,7 +133,8 @@ extension LockSession {
         leaveQueuesAsSharedHolder(on: attempt.tally.declined, effects: &effects)
     }
 
-    /// A reader or the holder of a permit may hold for long. Its entries on nodes that have refused it would keep others out meanwhile.
+    /// Removes a reader or permit holder from the wait queues of the nodes that refused it. The lease may last long,
+    /// and the stale queue entries would block other clients meanwhile.
     private func leaveQueuesAsSharedHolder(on refusing: NodeSet, effects: inout Effects) {
         if machine.isHeld, request.mode.hasSharedHolders { queue?.leave(on: refusing, for: request, effects: &effects) }
     }
@@ -133,7 +143,7 @@ extension LockSession {
 // MARK: - Failure
 
 extension LockSession {
-    /// Ends an attempt without a lease, and releases its keys. The request goes on if it has time and attempts left.
+    /// Fails the current attempt and releases its keys. The request is retried if it has time and attempts left.
     mutating func failAttempt(_ reason: Refusal.Reason, effects: inout Effects) -> Outcome? {
         let isDenied =
             request.endsIfDenied && effects.policy.quorum.isOutOfReach(without: effects.nodes.denying(at: effects.now))
@@ -154,7 +164,8 @@ extension LockSession {
             refuse(refusal, effects: &effects)
             return .refused(refusal)
         }
-        // A request without a quorum of nodes leaves the queues, because it would keep out those that have one.
+        // Stay in the wait queues only if other clients hold the lock or compete for it. A request that failed for
+        // another reason, such as unreachable nodes, leaves the queues so that it does not block the waiters behind it.
         abortAttempt(entry: refusal.reason == .heldByAnother ? queue?.entry : queue?.leavingEntry, effects: &effects)
         if refusal.reason == .unavailable, machine.attempt.tally.votes.contains(where: \.isQuarantined) {
             lookUpHolder(effects: &effects)
@@ -162,7 +173,7 @@ extension LockSession {
         return .retry(after: refusal)
     }
 
-    /// Ends a request that has no answer yet, such as one that its caller has cancelled.
+    /// Refuses a request that is still pending, for example because the caller has cancelled it.
     mutating func abandon(_ reason: Refusal.Reason, ahead: Refusal.Ahead? = nil, effects: inout Effects) {
         guard machine.isUndecided else { return }
         var refusal = refusal(reason, policy: effects.policy)
@@ -170,7 +181,8 @@ extension LockSession {
         refuse(refusal, effects: &effects)
     }
 
-    /// Answers the caller at once. It does not wait for the releases.
+    /// Ends the session with a refusal. The caller is notified immediately, without waiting for the nodes to release
+    /// the attempt's keys.
     mutating func refuse(_ refusal: Refusal, effects: inout Effects) {
         let waited = effects.now - requestedAt
         let report = Report.refused(id, refusal, retryAt: nil, waited: waited)
@@ -180,14 +192,15 @@ extension LockSession {
         machine.end()
     }
 
-    /// Releases every key that the last attempt has set, or may still set. Nobody counts the answers.
+    /// Releases every key that the last attempt has set, or may still set. The replies are ignored.
     private mutating func abortAttempt(entry: WaitQueue.Entry?, effects: inout Effects) {
         let targets = machine.abortAttempt()
-        // The keys of a failed adoption may still belong to a lease.
+        // A failed adoption releases nothing, because its keys may still belong to a valid lease.
         guard machine.attempt.number > 0, adoption == nil else { return }
         var command = command(.release())
         command.entry = entry
-        // If the server lacked the script, the next attempt would come first, and take this key for that of another client.
+        // Send the script's source if the server may not have cached it. Otherwise the release could fail with NOSCRIPT
+        // and need a resend. Our next attempt would then arrive first, and be blocked by our own old key.
         command.scriptMode = .loaded
         effects.send(command, to: targets, purpose: .none)
     }
@@ -206,9 +219,9 @@ extension LockSession {
 // MARK: - The next attempt
 
 extension LockSession {
-    /// Renews the request's place in the nodes' wait queues, and chooses a permit.
+    /// Updates the request's entry for the nodes' wait queues. For a semaphore, also chooses the permit to ask for.
     ///
-    /// - Parameter waits: Whether the request stays in those queues if it is refused.
+    /// - Parameter waits: Whether the request stays in the wait queues if the attempt is refused.
     mutating func prepareContendedAttempt(waits: Bool, permits: inout LocalPermits, effects: inout Effects) {
         if effects.policy.hasQueues {
             var state = queue ?? QueueState()
@@ -222,9 +235,9 @@ extension LockSession {
         request.mode = .permit(permit, of: count)
     }
 
-    /// Returns when to ask again.
+    /// Returns the time of the next attempt.
     ///
-    /// - Parameter polls: Whether the request expects no notification.
+    /// - Parameter polls: Whether the request must poll, because no notification is expected.
     mutating func nextAttempt(after refusal: Refusal, polls: Bool, effects: inout Effects) -> Instant {
         if !polls, updateQueuePosition(after: refusal, effects: &effects) { return effects.now }
         return refusals.planNextAttempt(
@@ -232,19 +245,22 @@ extension LockSession {
             at: &effects.context)
     }
 
-    /// Returns whether the request has to ask again at once, to get its entries in the queues.
+    /// Reports the request's position in the nodes' wait queues. Returns true if the request has not joined them yet,
+    /// and must retry immediately to do so.
     private mutating func updateQueuePosition(after refusal: Refusal, effects: inout Effects) -> Bool {
         guard effects.policy.hasQueues, refusal.reason == .heldByAnother, !refusal.isSplit else {
             return false
         }
-        // An entry needs the nodes' clocks, which the first attempt reads. If they cannot be read, only the second attempt is hurried.
+        // To join the wait queues, the request needs a reading of the nodes' clocks. Retry immediately if this was the
+        // first attempt, which reads the clocks, or if a reading is now available.
         guard queue?.hasEntries == true else { return machine.attempt.number == 1 || queue?.entry.order != .last }
         let id = id
         queue?.reportPosition(of: id, after: refusal, effects: &effects)
         return false
     }
 
-    /// Returns whether the request has time left to wait for the nodes.
+    /// Moves the request's deadline by the expected length of an outage. Returns whether any of the ``OutageAllowance``
+    /// is left.
     @discardableResult
     mutating func updateOutageAllowance(_ effects: borrowing Effects) -> Bool {
         let policy = effects.policy
@@ -258,7 +274,7 @@ extension LockSession {
         return effects.now <= limit
     }
 
-    /// Notes that a node may be free. Returns whether to ask all nodes again.
+    /// Handles a node's notification that the lock may be free. Returns whether to start a new attempt.
     mutating func receiveNotification(from node: Int, isTurn: Bool) -> Bool {
         refusals.receiveNotification(from: node, isTurn: isTurn, for: machine)
     }

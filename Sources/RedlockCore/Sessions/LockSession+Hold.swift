@@ -17,7 +17,7 @@ extension LockSession {
         effects.answer(.notExtended(id, extensionRefusal(.notExtended, at: effects.context), callers: callers))
     }
 
-    /// Renews the lease for a caller, so that it is valid for `ttl` from now.
+    /// Starts a renewal for a caller of `extend`, to make the lease valid for `ttl` from now.
     mutating func extend(for caller: ExtensionID, ttl: Nanoseconds, effects: inout Effects) {
         guard let reason = machine.renew(ttl: ttl, for: [caller], at: effects.context) else { return }
         effects.answer(.notExtended(id, extensionRefusal(reason, at: effects.context), callers: [caller]))
@@ -25,7 +25,9 @@ extension LockSession {
 
     mutating func sendRenewal(effects: inout Effects) {
         guard let (renewal, nodes) = machine.takeRenewalToSend(at: effects.now) else { return }
-        // A reclaim is never queued, because its conditions could end meanwhile. So it needs a server that is confirmed already.
+        // Restore a lost key (see ``Reclaim``) only on nodes that were recently confirmed as the primary. On other
+        // nodes the command would wait for a new ``PrimaryCheck``. The quarantine could end during that wait, which
+        // would make the reclaim unsafe.
         let reclaimed = nodes.filter {
             Reclaim(on: $0, for: self, effects: effects)?.isAllowed == true
                 && effects.nodes.isConfirmed($0, at: effects.context)
@@ -41,7 +43,9 @@ extension LockSession {
         carryOut(machine.recordRenewalFailures(failed, at: &effects.context), effects: &effects)
     }
 
-    /// - Parameter reply: What the node was asked and what it said; nil if it said nothing.
+    /// Records a node's vote on a renewal, and reclaims the key if the node has lost data.
+    ///
+    /// - Parameter reply: The command's verb and the node's reply; nil if there was no reply.
     mutating func recordRenewalVote(
         _ vote: Vote, reply: (verb: Verb?, answer: Answer)?, from node: Int, round: UInt32, effects: inout Effects
     ) {
@@ -95,7 +99,7 @@ extension LockSession {
         }
     }
 
-    /// Answers the callers of extensions that will not be decided any more.
+    /// Cancels all pending renewals, and fails the `extend` calls that are waiting for them.
     mutating func refuseExtensions(_ reason: ExtensionRefusal.Reason, effects: inout Effects) {
         let callers = machine.cancelRenewals()
         guard !callers.isEmpty else { return }
@@ -111,7 +115,7 @@ extension LockSession {
 // MARK: - Keys
 
 extension LockSession {
-    /// Notes what a vote on the attempt or on a renewal says about the keys of a held lock.
+    /// Updates the set of nodes known to have the lease's key, from a vote on the attempt or on a renewal.
     mutating func updateKeys(with vote: Vote, from node: Int, round: UInt32, effects: inout Effects) {
         guard machine.isHeld else { return }
         explanation.record(vote, from: node, round: round)
@@ -126,26 +130,33 @@ extension LockSession {
     }
 
     mutating func recordRepair(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) {
-        // After a later round, this key ends too early to count, and that round has asked the node itself.
+        // Ignore the reply if a renewal has succeeded since this repair was sent. The repair used the old expiry, so
+        // the repaired key may expire before the renewed lease does. The node's vote on that renewal is used instead.
         guard round == keys.round else { return }
         keys.update(node, by: vote, round: round)
         if vote == .granted { effects.reportStep(.repaired(id, node: node)) }
     }
 
-    /// A key that vanishes from a running server is repaired after the next round that is won. If no quorum has it, the lease is lost.
+    /// Handles a key that has disappeared from a running server. The lease is lost if no quorum still has the key.
+    /// Otherwise the key is repaired after the next successful renewal.
     private mutating func handleMissing(_ key: ConfirmedKeys.Keys?, on node: Int, effects: inout Effects) {
         guard effects.policy.watchesClocks, machine.isHeld, let early = key?.timeLeft(at: effects.context)
         else { return }
         effects.nodes.reportVanishedKey(on: node, early: early, into: &effects.batch)
-        // Keys of earlier rounds do not count, because they end before the lease does.
+        // Count only the keys from the latest successful attempt or renewal, and from repairs since then. Older keys
+        // expire before the lease does.
         loseUnlessQuorum(keys.latest.nodes, reason: .keyGone, effects: &effects)
     }
 
-    /// Acts on a node that has lost its data, or whose clock has gained. An attempt loses the node's grant if that begins a quarantine. A
-    /// holder renews at once, which will ``Reclaim`` the key after a loss of data. A renewal that is under way may have passed the node by, so
-    /// it asks the node again, and another follows it.
+    /// Handles a node that has lost its data, or whose clock has jumped forward.
     ///
-    /// - Parameter shortening: By how much the node's keys may end early.
+    /// - If an attempt is in progress and the node is now in quarantine, the node's grant is discarded.
+    /// - If the lock is held, a renewal normally starts immediately. After a data loss, that renewal will ``Reclaim``
+    ///   the key.
+    /// - A renewal that is already in flight may have reached the node before the data loss or clock jump. That renewal
+    ///   is resent to the node, and another renewal follows.
+    ///
+    /// - Parameter shortening: How much earlier than expected the node's keys may expire.
     mutating func handleShortenedKeys(on node: Int, by shortening: Nanoseconds, effects: inout Effects) -> Outcome? {
         if machine.isAcquiring, machine.attempt.nodesWithKey.contains(node),
             let quarantine = effects.nodes.quarantine(
@@ -162,17 +173,20 @@ extension LockSession {
     }
 }
 
-// MARK: - What the holder is told
+// MARK: - Loss of the lease
 
 extension LockSession {
-    /// A lease whose key is not on a quorum is lost at once, because another client may get the lock at any moment.
+    /// Declares the lease lost immediately unless a quorum has the key, because another client could acquire the lock
+    /// at any moment.
     private mutating func loseUnlessQuorum(_ nodesWithKey: NodeSet, reason: Loss.Reason, effects: inout Effects) {
         if machine.isHeld, !effects.policy.quorum.isMet(by: nodesWithKey) {
             lose(reason, effects: &effects)
         }
     }
 
-    /// - Parameter votes: What to show instead of the votes of the last round.
+    /// Marks the lease as lost, and notifies the holder.
+    ///
+    /// - Parameter votes: The votes to report. By default, the votes of the last round are reported.
     mutating func lose(_ reason: Loss.Reason, votes: [Vote]? = nil, effects: inout Effects) {
         machine.lose(reason)
         announceLoss(reason, votes: votes, effects: &effects)
@@ -188,7 +202,8 @@ extension LockSession {
         let held = effects.now - machine.lease.wonAt
         if reason != .shutDown { effects.report(.lost(id, loss, held: held)) }
         effects.answer(.lost(id, loss))
-        // After the loss, because a caller runs as soon as it has its answer, and must not find a valid lease.
+        // Fail pending `extend` calls only after reporting the loss. Their callers resume immediately, and must not see
+        // a lease that is still valid.
         refuseExtensions(reason == .expired ? .expired : .lost, effects: &effects)
         return loss
     }

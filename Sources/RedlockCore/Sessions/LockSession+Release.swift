@@ -1,7 +1,7 @@
 // Sends the release of a lease, and carries out each ``LockMachine/ReleaseAction``.
 
 extension LockSession {
-    /// A second call has no effect.
+    /// Starts releasing the lease. A second call has no effect.
     mutating func release(effects: inout Effects) {
         precondition(!machine.isUndecided, "cannot release a lock that is still being acquired")
         guard machine.canRelease else { return }
@@ -23,7 +23,7 @@ extension LockSession {
 
     mutating func recordReleaseVote(_ vote: Vote, from node: Int, effects: inout Effects) {
         guard machine.state == .releasing else { return }
-        // A node in quarantine has kept other clients out, even without the key.
+        // A node that lacks the key could have granted the lock to another client, unless the node is in quarantine.
         let wasUnprotected = vote.lacksKey && !effects.nodes.keepsOut(request.workload, on: node, at: effects.context)
         let action = machine.recordReleaseVote(vote, from: node, wasUnprotected: wasUnprotected, policy: effects.policy)
         if minimumHold.keepsKey {
@@ -38,7 +38,7 @@ extension LockSession {
 
     private func reportUnnoticedLoss(effects: inout Effects) {
         let release = machine.release
-        // After the end of validity, the keys may simply have expired.
+        // Report a loss only while the lease is still valid. After that, missing keys may simply have expired.
         guard release.showsLoss(effects.policy.quorum), !release.followsLoss, effects.now < machine.lease.validUntil
         else { return }
         let votes: [Vote] = effects.nodes.all.map { node in
@@ -51,7 +51,8 @@ extension LockSession {
         effects.answer(.foundGone(id, loss))
     }
 
-    /// Tries a minimum hold again on the nodes that have failed and can answer now, or gives up. A plain release has no such retry.
+    /// Handles the release timer. A plain release just ends. A release that must keep the key (see ``MinimumHold``) is
+    /// retried until its time limit, on the nodes that failed and are responsive again.
     mutating func retryOrEndRelease(effects: inout Effects) {
         guard minimumHold.planRetry(ttl: request.ttl, at: effects.context) else {
             if effects.now < minimumHold.end { effects.answer(.minimumHoldNotKept(id)) }
@@ -76,7 +77,7 @@ extension LockSession {
         effects.answer(.released(id))
     }
 
-    /// Forgets the lease without a release, so that another process can adopt it.
+    /// Ends the session without releasing the keys, so that another process can adopt the lease.
     mutating func detach(effects: inout Effects) {
         guard machine.isHeld else { return effects.answer(.detached(id, wasHeld: false)) }
         refuseExtensions(.released, effects: &effects)
@@ -85,7 +86,10 @@ extension LockSession {
         effects.answer(.detached(id, wasHeld: true))
     }
 
-    /// Lets a lease expire that nobody can release any more. Only a release can leave a minimum hold that lasts longer.
+    /// Handles a lease that its holder has dropped without a release. Normally the keys are just left to expire.
+    ///
+    /// If the keys would expire before the minimum hold time ends, this method releases the lease instead. Such a
+    /// release does not delete the keys, but extends them to the end of the minimum hold.
     mutating func drop(effects: inout Effects) {
         let minimumHoldEnd = machine.lease.start + (request.minimumHold ?? .zero)
         if machine.isHeld, minimumHoldEnd <= keys.latest.expiry {
@@ -95,7 +99,8 @@ extension LockSession {
         }
     }
 
-    /// A node that has not granted the winning attempt may still have the request in its wait queue.
+    /// Removes the request from the wait queues of the nodes that did not grant the lock. The request may still have an
+    /// entry there.
     private func leaveQueues(effects: inout Effects) {
         queue?.leave(on: effects.nodes.all.subtracting(machine.attempt.tally.locked), for: request, effects: &effects)
     }

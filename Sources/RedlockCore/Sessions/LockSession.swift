@@ -1,35 +1,39 @@
-/// One request for a lock, from its arrival until its caller has the last answer.
+/// The engine's state of one lock request, from the call until the refusal or the release.
 ///
-/// The session passes events to its ``LockMachine``, and carries out the actions. Beside the machine it has a value for each mechanism
-/// that is not Redlock itself. These own their state and read the machine, and none can grant or prolong a lease. The three files
-/// beside this one follow the life of a lock: acquire, hold, release.
+/// The session passes events to its ``LockMachine``, and carries out the resulting actions. Each mechanism that is not
+/// part of Redlock itself has a separate property here. These mechanisms own their state and only read the machine, so
+/// none can grant or extend a lease. The three LockSession+ files follow the life of a lock: acquire, hold, release.
 struct LockSession: Sendable {
     let id: SessionID
     let requestedAt: Instant
     var request: AcquireRequest
     var machine: LockMachine
 
-    // Waiting
-    /// Only Wait.swift changes it.
+    // State while waiting for the lock.
+
+    /// The state of the request until it is granted or refused. Only Wait.swift changes this property.
     var wait = Wait.queued
     var outageAllowance = OutageAllowance()
-    /// Nil for a request whose first plain SET succeeds on all nodes.
+    /// The storage of ``refusals``. Stays nil if the first attempt is a plain SET that succeeds on all nodes.
     @Boxed private var storedRefusals: RefusalDetails?
     var lookup = HolderLookup()
-    /// Nil until the request meets the nodes' wait queues.
+    /// The request's entry in the nodes' wait queues; nil until needed. An uncontended exclusive lock never needs an
+    /// entry.
     @Boxed var queue: QueueState?
 
-    // Holding
+    // State while holding the lock.
+
     var keys = ConfirmedKeys()
     var repairs = Repairs()
     var explanation = LeaseExplanation()
 
-    // Kinds
-    /// Nil unless the request takes over the lease of another process.
+    // State of optional features.
+
+    /// The lease that this session takes over from another process; nil for an ordinary request.
     @Boxed var adoption: Adoption?
     var minimumHold = MinimumHold()
 
-    /// Set by a shutdown: a lost lease is released when its validity is over.
+    /// Whether a lost lease is released automatically when its validity ends. Set during shutdown.
     private var releasesAtExpiry = false
 
     init(_ id: SessionID, request: AcquireRequest, at now: Instant) {
@@ -47,19 +51,20 @@ struct LockSession: Sendable {
         set { storedRefusals = newValue }
     }
 
-    /// The command for a verb, with the key and the owner ID of the last attempt.
+    /// Builds a command with this session's key and the owner ID of its latest attempt.
     func command(_ verb: Verb) -> Command {
         precondition(machine.attempt.number > 0, "a request has no owner ID before its first attempt")
         return Command(.verb(verb), key: request.key, ownerID: machine.attempt.ownerID, mode: request.mode)
     }
 
-    /// Whether a command of this request is still of use, after it has waited for a connection.
+    /// Whether a command of this session should still be sent, after it has been waiting for a connection.
     func wants(_ purpose: Purpose) -> Bool {
         switch purpose {
         case .attempt(_, let number): number == machine.attempt.number && (machine.isAcquiring || machine.isHeld)
         case .raise(_, let number, let round):
             wants(.attempt(id, number: number)) && round == machine.attempt.fencing?.raises
-        // The latest round is wanted even after its decision. The answer confirms one more node, or shows a key that must be reclaimed.
+        // Send the latest renewal even if it is already decided. The reply confirms one more node, or reveals a key
+        // that must be reclaimed.
         case .extend(_, let round): machine.isHeld && round == machine.lease.rounds
         case .lookup: machine.isUndecided
         case .repair: false
@@ -67,7 +72,7 @@ struct LockSession: Sendable {
         }
     }
 
-    /// When something is due next.
+    /// Returns the time at which this session's timer must fire next.
     func deadline(_ policy: Policy) -> Instant {
         switch machine.state {
         case .idle: wait.end(for: request)
@@ -79,7 +84,8 @@ struct LockSession: Sendable {
         }
     }
 
-    /// Does what is due at the ``deadline(_:)``. For an idle machine, ``Sessions`` does that.
+    /// Handles the timer that fires at ``deadline(_:)``. ``Sessions`` handles the timer of a session that is waiting
+    /// for an attempt.
     mutating func handleTimer(effects: inout Effects) -> Outcome? {
         switch machine.state {
         case .acquiring: return failAttempt(machine.attempt.isOverdue ? .unavailable : .expired, effects: &effects)
@@ -91,8 +97,11 @@ struct LockSession: Sendable {
         return nil
     }
 
-    /// Refuses a request that waits, or tells its holder to stop. A lease that nobody may ever release is not renewed any more, so that
-    /// the shutdown ends. Its keys stay until the validity is over, because its work may still go on.
+    /// Begins the shutdown of this session: refuses a pending request, or tells the holder to stop.
+    ///
+    /// If the holder might never release its lease (see ``AcquireRequest/isScoped``), renewals stop, so that the
+    /// shutdown can finish. The keys are not deleted before the validity ends, because the holder's work may still be
+    /// running.
     mutating func shutDown(ahead: Refusal.Ahead?, effects: inout Effects) {
         abandon(.shutDown, ahead: ahead, effects: &effects)
         releasesAtExpiry = true

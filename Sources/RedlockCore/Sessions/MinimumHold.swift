@@ -1,21 +1,25 @@
-/// Leaves the lock on the nodes after its release, for the rest of a minimum hold.
+/// Keeps the key on the nodes after the release, until the minimum hold time has passed.
 ///
-/// A plain release may fail, because the key expires anyway. This one must not, or the work is done again. The rule: *repeat it until a
-/// quorum has the kept key, for one TTL at most.* Every later quorum then contains a node that refuses.
+/// If a plain release fails, no harm is done, because the key expires anyway. If a release fails to keep the key,
+/// another client may repeat the work. The rule: *retry the release until a quorum has kept the key, for at most one
+/// TTL.* Any two quorums share a node, so no other client can then acquire the lock.
 struct MinimumHold: Sendable {
-    /// When the kept key expires.
+    /// The time at which the kept key expires.
     private(set) var end = Instant.distantPast
     private var giveUpAt = Instant.distantPast
     private(set) var nextTry = Instant.distantFuture
-    /// A minimum hold without work would keep out the client that can do the work.
+    /// Whether the holder has started its work. If not, the minimum hold is skipped, so that another client can acquire
+    /// the lock and do the work.
     private var hasWorked = false
 
-    /// Whether the release that is under way leaves the key.
+    /// Whether the current release keeps the key on the nodes instead of deleting it.
     var keepsKey: Bool { end != .distantPast }
 
     mutating func beginWork() { hasWorked = true }
 
-    /// - Parameter length: Nil for a lock without a minimum hold.
+    /// Decides whether the release must keep the key, and if so, schedules the first retry.
+    ///
+    /// - Parameter length: The minimum hold time; nil if the lock has none.
     mutating func beginRelease(of lease: borrowing HeldLease, length: Nanoseconds?, at context: borrowing Context) {
         guard let length, hasWorked, lease.start + length > context.now else { return }
         end = lease.start + length
@@ -27,14 +31,15 @@ struct MinimumHold: Sendable {
         keepsKey ? .lock(milliseconds: (end - now).millisecondsRoundedUp) : .nothing
     }
 
-    /// Returns false if it is time to give up.
+    /// Schedules the next retry of the release. Returns false if the time for retries has run out.
     @discardableResult
     mutating func planRetry(ttl: Nanoseconds, at context: borrowing Context) -> Bool {
         nextTry = min(context.now + min(context.policy.retryDelay, ttl / 10), giveUpAt)
         return context.now < giveUpAt
     }
 
-    /// True if a quorum has the kept key, false if too many nodes lack the lock for that, and nil while it is undecided.
+    /// Returns true if a quorum has kept the key, false if too many nodes no longer had the key, and nil while the
+    /// result is undecided.
     static func isKept(by release: Release, policy: Policy) -> Bool? {
         if policy.quorum.isMet(by: release.hadKey) { return true }
         let isHopeless = policy.quorum.isOutOfReach(without: release.confirmed.subtracting(release.hadKey))

@@ -1,41 +1,46 @@
-/// On how many of the nodes that refused an attempt each permit of a semaphore is free.
+/// Tracks which permits of a semaphore are free, according to the nodes that refused an attempt.
 ///
-/// If each node counted its holders and any quorum would do, there could be more holders than permits. So a permit is an exclusive
-/// lock over a quorum, and an attempt asks for one. The rule: *a request passes waiters for the same semaphore while there is a free
-/// permit for each, and asks next for a permit that most nodes have called free.*
+/// If each node only counted its holders, different quorums could admit more holders than there are permits. So each
+/// permit is a separate exclusive lock, and an attempt asks for one specific permit. The rule: *the next attempt asks
+/// for a permit that the most nodes reported free. A request may overtake earlier waiters only if a free permit remains
+/// for each of them.*
 struct FreePermits: Sendable {
     /// For each permit, the number of nodes that report it free. Empty before the first report.
     private var counts: [UInt8] = []
-    /// The permits that the previous attempts found held on a quorum. A minority may still report them free, which is ignored.
+    /// The permits that earlier attempts found held on a quorum. Later reports that such a permit is free are ignored.
     var held: [UInt16] = []
 
-    /// Counts the report of one node, which says for each permit whether it is free.
+    /// Adds one node's report, which has a flag for each permit: true if the permit is free.
     mutating func add(_ isFree: [Bool]) {
         if counts.isEmpty { counts = Array(repeating: 0, count: isFree.count) }
         for permit in isFree.indices where isFree[permit] && !held.contains(UInt16(permit)) { counts[permit] += 1 }
     }
 
-    /// Whether a permit may be free on a quorum, given the number of nodes that have not refused.
+    /// Whether some permit may be free on a quorum. `unknown` is the number of nodes that have not refused, and so have
+    /// reported nothing.
     func mayHaveQuorum(_ quorum: Quorum, unknown: Int) -> Bool {
         counts.contains { $0 > 0 && Int($0) + unknown >= quorum.least }
     }
 
-    /// The permits that are free on most nodes; all permits if nothing is known.
+    /// Returns the permits that the most nodes reported free, or all permits if none was reported free.
     func best(of count: UInt16) -> [UInt16] {
         let most = counts.max() ?? 0
         return (0..<count).filter { most == 0 || counts[Int($0)] == most }
     }
 }
 
-/// The permits that the requests of this process hold or are asking for, so that they do not compete for the same one.
+/// The permits that this process holds or is acquiring. Tracked so that two local requests do not compete for the same
+/// permit.
 struct LocalPermits: Sendable {
-    /// By the key of the semaphore, and by the index of the request. For look-up only.
+    /// The permits in use, by semaphore key. `ofSession` has the same permits by session index. Never iterate over
+    /// these dictionaries, because their order differs between runs.
     private var inUse: [[UInt8]: Set<UInt16>] = [:]
     private var ofSession: [Int: (key: [UInt8], permit: UInt16)] = [:]
-    /// A worker that asks again finds this permit free at its first try.
+    /// The permit released most recently. A worker that acquires again prefers this permit, which is probably still
+    /// free.
     private var lastReleased: (key: [UInt8], permit: UInt16)?
 
-    /// Chooses a permit that no other request here uses, or else any candidate.
+    /// Chooses a candidate permit that no other session of this process uses, or a random candidate if all are in use.
     mutating func choose(among candidates: [UInt16], of key: [UInt8], for index: Int, random: UInt64) -> UInt16 {
         let used = inUse[key] ?? []
         let unused = candidates.filter { !used.contains($0) }
@@ -47,7 +52,7 @@ struct LocalPermits: Sendable {
         return permit
     }
 
-    /// Call it when an attempt has failed, or the request is over.
+    /// Marks a session's permit as unused. Call this when an attempt has failed or the session has ended.
     mutating func giveBack(_ index: Int) {
         guard let (key, permit) = ofSession.removeValue(forKey: index) else { return }
         inUse[key]?.remove(permit)

@@ -1,29 +1,31 @@
-/// The requests that are being served, by index, with their deadlines.
+/// The active sessions, by index, with their deadlines.
 ///
-/// Any change of a request may move its deadline, end it, or free its resource. So that no step has to remember that, the subscript
-/// records each change, and ``Sessions/applyChanges(effects:)`` follows them all up.
+/// Any change to a session may move its deadline, end it, or free its resource. The subscript records every change, and
+/// ``Sessions/applyChanges(effects:)`` handles these consequences, so the code that changes a session cannot forget
+/// them.
 struct SessionTable: Sendable {
     private struct Entry: Sendable {
-        /// Counts the requests of this index.
+        /// Incremented each time this index is reused for a new session.
         var generation: UInt32 = 0
         var isUsed = false
         var isChanged = false
-        /// Whether it is counted in ``SessionTable/heldCount``.
+        /// Whether the session is included in ``SessionTable/heldCount``.
         var isHeld = false
     }
 
-    /// The last request of an index. After it the index stays unused, because a name that came twice could release another lease.
+    /// The highest generation. An index that reaches it is never reused, because a repeated session ID could release
+    /// the wrong lease.
     var lastGeneration = UInt32.max
-    /// The most indices. Only tests change it.
+    /// The maximum number of sessions. Only tests change this limit.
     var capacity = Limits.sessions
     private(set) var deadlines = DeadlineQueue()
-    /// The number of requests that are being served, and of the leases that are held.
+    /// The number of active sessions, and (below) the number of sessions that hold a lease.
     private(set) var count = 0
     private(set) var heldCount = 0
     private var sessions: [LockSession] = []
     private var entries: [Entry] = []
     private var free: [Int] = []
-    /// In the order of their first change.
+    /// The indices of the changed sessions, in the order of their first change.
     private var changed = Deque<Int>()
 
     var hasChanges: Bool { !changed.isEmpty }
@@ -31,7 +33,8 @@ struct SessionTable: Sendable {
     var used: [Int] { entries.indices.filter { entries[$0].isUsed } }
 
     subscript(index: Int) -> LockSession {
-        // Not `_read`: with that, debug builds of Swift 6.3 read the session from the accessor's frame after freeing it.
+        // Use `get`, not `_read`. With `_read`, debug builds of Swift 6.3 read the session from the accessor's frame
+        // after that frame is freed.
         get { sessions[index] }
         _modify {
             markChanged(index)
@@ -39,14 +42,14 @@ struct SessionTable: Sendable {
         }
     }
 
-    /// Nil if the request is not being served.
+    /// Returns the session's index, or nil if the session is not active.
     func index(of session: SessionID) -> Int? {
         let index = Int(session.index)
         return index < entries.count && entries[index].generation == session.generation && entries[index].isUsed
             ? index : nil
     }
 
-    /// Whether a command is still of use, after it has waited for a connection.
+    /// Whether a command should still be sent, after it has been waiting for a connection.
     func wants(_ purpose: Purpose) -> Bool {
         switch purpose {
         case .release, .adminRequest, .none: true
@@ -54,7 +57,7 @@ struct SessionTable: Sendable {
         }
     }
 
-    /// Returns a name for a request that is about to be made; nil if ``Limits/sessions`` requests are being served.
+    /// Reserves an ID for a new session. Returns nil if the table already has ``Limits/sessions`` sessions.
     mutating func newSession() -> SessionID? {
         while let index = free.popLast() {
             guard entries[index].generation < lastGeneration else { continue }
@@ -70,7 +73,7 @@ struct SessionTable: Sendable {
         return session
     }
 
-    /// Returns the index.
+    /// Creates the session for a reserved ID, and returns its index.
     mutating func begin(_ session: SessionID, request: consuming AcquireRequest, at now: Instant) -> Int {
         let index = Int(session.index)
         precondition(
@@ -81,7 +84,7 @@ struct SessionTable: Sendable {
         return index
     }
 
-    /// Frees the name of a request that is not served at all.
+    /// Frees a reserved ID whose session was never started.
     mutating func giveBack(_ session: SessionID) {
         precondition(!entries[Int(session.index)].isUsed, "the session ID is still in use")
         free.append(Int(session.index))
@@ -94,10 +97,10 @@ struct SessionTable: Sendable {
         changed.append(index)
     }
 
-    /// The next request that has changed. Call ``settle(_:policy:)`` when it has been followed up.
+    /// Returns the index of the next changed session. Call ``settle(_:policy:)`` after handling the change.
     mutating func nextChange() -> Int? { changed.popFirst() }
 
-    /// Updates the deadline and the counts, and frees the index of a request that has ended.
+    /// Updates a session's deadline and the table's counts. If the session has ended, frees its index.
     mutating func settle(_ index: Int, policy: Policy) {
         let isHeld = sessions[index].machine.isHeld
         if isHeld != entries[index].isHeld { heldCount += isHeld ? 1 : -1 }

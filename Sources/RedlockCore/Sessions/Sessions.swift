@@ -1,7 +1,9 @@
-/// The part of the engine that serves callers. It passes each input to its ``LockSession``, and decides when a session may ask the nodes.
+/// The part of the engine that serves callers. Routes each input to its ``LockSession``, and decides when a session may
+/// send to the nodes.
 ///
-/// A session sees only its own request. What concerns several is here: ``LocalQueues`` lets one request for each resource ask, and the
-/// ``Backlog`` holds back what the nodes have no capacity for. Neither can grant a lock. Wait.swift takes a request through both.
+/// A session knows only its own request, so coordination between sessions happens here. ``LocalQueues`` lets one
+/// session per resource make attempts, and the ``Backlog`` delays attempts and renewals while the nodes have no
+/// capacity. Neither can grant a lock. Wait.swift moves a session through both.
 struct Sessions: Sendable {
     var table = SessionTable()
     var localQueues = LocalQueues()
@@ -25,7 +27,8 @@ extension Sessions {
         enqueue(index, effects: &effects)
     }
 
-    /// An adoption does not queue behind the other requests of its process, because these wait for the very lock that it adopts.
+    /// Starts taking over another process's lease. The session bypasses the local queue, because the requests there are
+    /// waiting for the lock that is being adopted.
     mutating func adopt(
         _ session: SessionID, request: AcquireRequest, adoption: Adoption, effects: inout Effects
     ) {
@@ -45,7 +48,7 @@ extension Sessions {
         table[index].release(effects: &effects)
     }
 
-    /// Changes one request. Returns false if it is not being served.
+    /// Applies `body` to a session. Returns false if the session is not active.
     @discardableResult
     mutating func change(_ session: SessionID, _ body: (inout LockSession) -> Void) -> Bool {
         guard let index = table.index(of: session) else { return false }
@@ -53,7 +56,8 @@ extension Sessions {
         return true
     }
 
-    /// Treats a gain of the wall clock as time that may have passed for all requests.
+    /// Handles a forward jump of the wall clock. Each session assumes that `gain` has really passed, which shortens the
+    /// validity of its lease.
     mutating func recordClockGain(_ gain: Nanoseconds, effects: inout Effects) {
         for index in table.used {
             guard let validUntil = table[index].machine.recordClockGain(gain, at: effects.context) else { continue }
@@ -69,9 +73,9 @@ extension Sessions {
 // MARK: - Nodes
 
 extension Sessions {
-    /// Passes a vote to the request whose command it answers.
+    /// Routes a vote to the session that sent the command.
     ///
-    /// - Parameter reply: What the node was asked and what it said; nil if it said nothing.
+    /// - Parameter reply: The command's verb and the node's reply; nil if there was no reply.
     mutating func record(
         _ vote: Vote, reply: (verb: Verb?, answer: Answer)? = nil, from node: Int, for purpose: Purpose,
         effects: inout Effects
@@ -96,7 +100,8 @@ extension Sessions {
             table[index].recordRenewalVote(vote, reply: reply, from: node, round: round, effects: &effects)
         case .repair(_, let round): table[index].recordRepair(vote, from: node, round: round, effects: &effects)
         case .lookup:
-            // A companion has gone back to the queue, where it gets the answer of the head.
+            // Ignore this reply to a holder lookup if the session has returned to the local queue (see ``Companions``).
+            // The first session in that queue now provides the result.
             if !localQueues.isQueued(index),
                 let refusal = table[index].recordLookup(reply?.answer, from: node, policy: effects.policy)
             {
@@ -107,12 +112,15 @@ extension Sessions {
         }
     }
 
-    /// Fails a vote that reports an implausible fencing counter. A plausible one is remembered, so that the next proposal exceeds it.
+    /// Turns a vote into a failure if it reports an implausible fencing counter. A plausible counter is cached, so that
+    /// the next proposed token is higher.
     private mutating func checkCounter(in vote: Vote, from node: Int, attempt: UInt32, of index: Int, policy: Policy)
         -> Vote
     {
         guard case .fencingTokenTooLow(let counter) = vote else { return vote }
-        // For an attempt that is over, no other node can confirm a counter beyond the clocks.
+        // A counter that is too large to be a timestamp is plausible only if other nodes confirm it in the same
+        // attempt. Confirmations are kept only for the current attempt, so reject such a counter in a late reply to an
+        // earlier attempt.
         let isCurrent = attempt == table[index].machine.attempt.number
         let isPlausible =
             isCurrent
@@ -138,7 +146,8 @@ extension Sessions {
         case .listenerFailed: beginPolling(effects: &effects)
         case .subscription(let id?, isConfirmed: false): localQueues.forgetSubscription(of: id, on: node)
         case .subscription(let id, _):
-            // A notification before the subscription was not received.
+            // Treat the new subscription as a notification, because a release may have been published before the
+            // subscription took effect.
             if let head = id.flatMap(localQueues.head) { notify(head, by: node, effects: &effects) }
         case .received(let message, let name):
             for head in localQueues.heads(listeningTo: name) {
@@ -154,7 +163,7 @@ extension Sessions {
 // MARK: - After each input
 
 extension Sessions {
-    /// Follows up all changes, and begins the attempts and renewals that have become possible.
+    /// Processes all session changes, and starts the attempts and renewals that have become possible.
     mutating func settle(effects: inout Effects) {
         repeat {
             applyChanges(effects: &effects)
@@ -164,7 +173,7 @@ extension Sessions {
     mutating func applyChanges(effects: inout Effects) {
         takeTurns(effects: &effects)
         while let index = table.nextChange() {
-            // A renewal that fails at once may begin the next one.
+            // Loop, because a renewal that fails immediately may start the next renewal.
             while table[index].machine.hasUnsentRenewal, !backlog.mustWait(effects.nodes, at: effects.context) {
                 table[index].sendRenewal(effects: &effects)
             }
@@ -178,7 +187,8 @@ extension Sessions {
         }
     }
 
-    /// Returns false if the backlog is empty, or the nodes have no capacity.
+    /// Starts the next attempt or renewal from the backlog. Returns false if the backlog is empty or the nodes have no
+    /// capacity.
     private mutating func admitNext(effects: inout Effects) -> Bool {
         guard !backlog.isEmpty,
             effects.nodes.hasCapacity(at: effects.context, waitsForStalled: true, isRenewal: backlog.hasRenewals)
@@ -196,8 +206,8 @@ extension Sessions {
 // MARK: - Time
 
 extension Sessions {
-    /// Calls the requests that are due. The calls are limited, so that the driver gets its thread back, and its ``ProgressWatch`` notices a
-    /// request that stays due.
+    /// Fires the session timers that are due. The loop is bounded, so that a timer that never advances cannot hang the
+    /// engine. The driver's ``ProgressWatch`` then detects that timer.
     mutating func handleTimer(effects: inout Effects) {
         localQueues.handleTimer(effects: &effects)
         for _ in 0..<Limits.callsPerTimer * (table.count + 1) {

@@ -1,5 +1,5 @@
-/// Keeps a large optional value on the heap, so that it takes one word in a type that is numerous or often copied. Each change
-/// allocates, so it suits values that rarely change.
+/// Stores a large optional value on the heap, so that it occupies only one word in a type that has many instances or is
+/// often copied. Each change allocates, so use this wrapper for values that rarely change.
 @propertyWrapper
 enum Boxed<Value: Sendable>: Sendable {
     case empty

@@ -1,5 +1,5 @@
 extension Array {
-    /// Empties the array, and keeps its capacity unless that is above this limit.
+    /// Removes all elements. The array keeps its storage unless the capacity exceeds `limit`.
     @inlinable
     package mutating func empty(keepingUpTo limit: Int = Limits.keptElements) {
         if capacity > limit {
@@ -32,7 +32,7 @@ package struct Deque<Element> {
         }
     }
 
-    /// Returns the elements, oldest first.
+    /// Removes all elements and returns them, oldest first.
     mutating func removeAll() -> [Element] { (0..<count).map { _ in removeFirst() } }
 
     package mutating func append(_ element: consuming Element) {
@@ -67,9 +67,9 @@ package struct Deque<Element> {
 
 extension Deque: Sendable where Element: Sendable {}
 
-/// Indices by deadline, earliest first: a heap in which the deadline of an index can be changed.
+/// A priority queue of indices, ordered by deadline, earliest first. The deadline of an index can be changed in place.
 ///
-/// Equal deadlines come out in the order of the indices, so that a run can be repeated exactly.
+/// Equal deadlines are ordered by index, so that a run is deterministic.
 package struct DeadlineQueue: Sendable {
     private struct Item: Sendable {
         var deadline: Instant
@@ -80,11 +80,12 @@ package struct DeadlineQueue: Sendable {
         }
     }
 
-    /// Children of an item. Four of them fill a line of the cache, and halve the levels of a binary heap.
+    /// The number of children of each heap item. Four children fill one cache line, and give half as many levels as a
+    /// binary heap.
     private static let children = 4
 
     private var heap: [Item] = []
-    /// The position of each index in the heap; -1 if it is not there.
+    /// The position of each index in the heap; -1 for an index that is not in the heap.
     private var positions: [Int32] = []
 
     package init() {}
@@ -124,7 +125,7 @@ package struct DeadlineQueue: Sendable {
         if position < heap.count { move(last, from: position) }
     }
 
-    /// Moves an item from this position to where it belongs. The item at this position is overwritten.
+    /// Replaces the item at `position` with `item`, and restores the heap order.
     private mutating func move(_ item: Item, from position: Int) {
         if item.precedes(heap[position]) {
             siftUp(item, from: position)
@@ -166,7 +167,8 @@ package struct DeadlineQueue: Sendable {
 }
 
 extension Array {
-    /// The first element of the largest group with an equal part. For the answers of nodes, so that no single one decides.
+    /// Returns the first element whose `part` has the most common value. Used to choose the answer that most nodes
+    /// agree on, so that a single node cannot determine the result.
     package func mostCommon(by part: (Element) -> some Equatable) -> Element? {
         let parts = map(part)
         return zip(self, parts.map { one in parts.count { $0 == one } }).max { $0.1 < $1.1 }?.0

@@ -1,4 +1,4 @@
-/// A set of nodes, by index: at most ``Limits/nodes`` of them.
+/// A set of node indices, with room for ``Limits/nodes`` nodes.
 package struct NodeSet: Hashable, Sendable {
     private var bits: UInt16
 
@@ -10,7 +10,7 @@ package struct NodeSet: Hashable, Sendable {
         bits = 0
     }
 
-    /// The nodes 0 ..< count.
+    /// Creates the set of the nodes `0..<count`.
     package init(first count: Int) {
         precondition((0...Limits.nodes).contains(count), "a node set holds at most \(Limits.nodes) nodes, not \(count)")
         bits = UInt16((1 << count) - 1)
@@ -28,7 +28,6 @@ package struct NodeSet: Hashable, Sendable {
     package mutating func insert(_ node: Int) { bits |= 1 << UInt16(node) }
     package mutating func remove(_ node: Int) { bits &= ~(1 << UInt16(node)) }
 
-    /// The nodes for which the condition is true.
     package func filter(_ isIncluded: (Int) -> Bool) -> NodeSet {
         reduce(into: NodeSet()) { if isIncluded($1) { $0.insert($1) } }
     }

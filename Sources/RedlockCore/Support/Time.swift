@@ -1,6 +1,7 @@
-/// A duration in whole nanoseconds; negative if it points backwards.
+/// A duration in whole nanoseconds, which may be negative.
 ///
-/// The core counts in integers: they give the same results on every machine, and are cheap to simulate by the million.
+/// The core uses integers for time, because they give the same results on every machine, and are fast enough to
+/// simulate millions of events.
 package struct Nanoseconds: Hashable, Comparable, Sendable {
     package var count: Int64
 
@@ -8,7 +9,7 @@ package struct Nanoseconds: Hashable, Comparable, Sendable {
         self.count = count
     }
 
-    /// A time that a server reported, limited to the range from zero to ``forever``.
+    /// Creates a duration from a value that a server reported, clamped to the range from zero to ``forever``.
     package init(clampingMilliseconds milliseconds: Int64) {
         self = .milliseconds(min(max(milliseconds, 0), Self.forever.count / 1_000_000))
     }
@@ -22,12 +23,12 @@ package struct Nanoseconds: Hashable, Comparable, Sendable {
     package static func milliseconds(_ count: Int64) -> Nanoseconds { Nanoseconds(count * 1_000_000) }
     package static func seconds(_ count: Int64) -> Nanoseconds { Nanoseconds(count * 1_000_000_000) }
 
-    /// Whole milliseconds, rounded up, so that Redis is never asked for less than the duration.
+    /// The duration in whole milliseconds, rounded up so that a TTL sent to Redis is never too short.
     package var millisecondsRoundedUp: Int64 {
         count / 1_000_000 + (count % 1_000_000 > 0 ? 1 : 0)
     }
 
-    /// Whole seconds, rounded up, for people: never zero for a positive duration.
+    /// The duration in whole seconds for display, rounded up so that a positive duration is never shown as zero.
     package var secondsRoundedUp: Int64 {
         count / 1_000_000_000 + (count % 1_000_000_000 > 0 ? 1 : 0)
     }
@@ -43,9 +44,10 @@ package struct Nanoseconds: Hashable, Comparable, Sendable {
     package static func / (left: Nanoseconds, right: Int64) -> Nanoseconds { Nanoseconds(left.count / right) }
 }
 
-/// A moment on the client's monotonic clock, which goes on while the machine is suspended.
+/// An instant on the client's monotonic clock, which keeps running while the machine is suspended.
 ///
-/// It counts nanoseconds since an origin that the driver chooses, so instants of two processes cannot be compared.
+/// An instant is the number of nanoseconds since an origin that the driver chooses, so instants of two processes cannot
+/// be compared.
 package struct Instant: Hashable, Comparable, Sendable {
     package var nanoseconds: Int64
 
@@ -58,7 +60,7 @@ package struct Instant: Hashable, Comparable, Sendable {
 
     package static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
-    /// Saturates at `distantFuture`, so that a wait without end cannot overflow.
+    /// Adds a duration. The result saturates at `distantFuture`, so that an unlimited wait cannot overflow.
     package static func + (left: Instant, right: Nanoseconds) -> Instant {
         let (sum, overflow) = left.nanoseconds.addingReportingOverflow(right.count)
         return overflow || sum > distantFuture.nanoseconds ? distantFuture : Instant(nanoseconds: sum)
@@ -74,6 +76,6 @@ package struct Instant: Hashable, Comparable, Sendable {
 }
 
 extension Nanoseconds {
-    /// A time from zero to the limit, chosen by a uniformly random number.
+    /// Creates a duration between zero and `limit` from a uniformly random number.
     init(upTo limit: Nanoseconds, random: UInt64) { self.init(Int64(random % UInt64(limit.count + 1))) }
 }

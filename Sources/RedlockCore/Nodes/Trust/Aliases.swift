@@ -1,15 +1,20 @@
-// Nodes that are names of one server. Only the name that was connected first has the server's vote.
+// Detects nodes whose addresses lead to the same server. Only the node that connected first casts the server's vote;
+// the others are *aliases*.
 //
-// If a second name voted too, it would refuse acquires, because its key is there already. But it would confirm
-// extensions, repairs and releases a second time, and in another database of the server it would grant everything a
-// second time. One crash would then cost several votes. So a second name is asked nothing.
+// An alias is not asked to vote, because one server would then have several votes, and one crash would lose them all.
+// The server would confirm each extension, repair and release twice. If the alias uses another database on that server,
+// the server would also grant each acquire twice.
 //
-// The vote moves to another name only when the recovery time has passed since the first name was last seen to be this
-// server. By then no tally and no lease counts what the server granted under the first name.
+// If the first node disconnects from the server, an alias takes over the vote only after the recovery time. By then, no
+// round or lease still depends on a grant that came through the first node.
 
 extension [Node] {
-    /// Decides whether the node's server has its vote under another name. Call it when the node has connected, before it is asked for a
-    /// vote; when its connection has ended; and when its alias runs out.
+    /// Determines whether the node is an alias: a second address of a server that already has a vote through another
+    /// node. Call this:
+    ///
+    /// - when the node has connected, before asking it for a vote;
+    /// - when its connection has closed;
+    /// - when its ``Alias`` expires.
     mutating func resolveAlias(of node: Int, into batch: inout Batch) {
         let now = batch.now
         defer { for other in indices { updateAlias(other, at: now) } }
@@ -35,23 +40,25 @@ extension [Node] {
     }
 }
 
-/// The servers that answered at one node's address, now and recently, by ``ServerInfo/name``.
+/// The servers that one node's address reaches now or has reached recently, identified by ``ServerInfo/name``.
 ///
-/// Two URLs may lead to the same server, whose crash would then erase two votes. The rule: *nodes that share a server have one vote
-/// between them.* A node remembers its former servers for the recovery time, because their grants may still be part of a quorum.
+/// Two URLs may lead to the same server, and one crash would then erase two votes. The rule: *nodes that share a server
+/// have one vote between them.* A former server is remembered for the recovery time (36 s by default), because its
+/// grants may still be part of a quorum.
 ///
-/// For example, node 1 leads to server A until 10 s, and node 2 leads to A from 20 s. The two nodes count as aliases until 46 s.
+/// For example, node 1 leads to server A until 10 s, and node 2 leads to A from 20 s. The two nodes count as aliases
+/// until 46 s.
 struct ServerNames: Sendable {
     private struct Server: Sendable {
         var name: String
-        /// The distant future while it is connected.
+        /// When this entry expires; the distant future while the server is connected.
         var until: Instant
     }
 
-    /// Oldest first.
+    /// The current and recent servers, oldest first.
     private var servers: [Server] = []
 
-    /// Notes that a server was identified.
+    /// Records that the node is now connected to the server with this name.
     mutating func recordConnection(to name: String, at now: Instant, remembering length: Nanoseconds) {
         recordDisconnection(at: now, remembering: length)
         servers.removeAll { $0.name == name }
@@ -59,13 +66,13 @@ struct ServerNames: Sendable {
         servers.append(Server(name: name, until: .distantFuture))
     }
 
-    /// Notes that the connection to the present server has ended.
+    /// Records that the connection to the current server has closed. The server is remembered for `length`.
     mutating func recordDisconnection(at now: Instant, remembering length: Nanoseconds) {
         guard let last = servers.indices.last, servers[last].until == .distantFuture else { return }
         servers[last].until = now + length
     }
 
-    /// Until when both are names of one server; nil if they are not now.
+    /// The time until which this node and `other` are treated as the same server; nil if they share no server now.
     func shared(with other: ServerNames, at now: Instant) -> Instant? {
         let ends: [Instant] = servers.compactMap { server in
             let match = other.servers.first { $0.name == server.name }
@@ -75,10 +82,10 @@ struct ServerNames: Sendable {
     }
 }
 
-/// Why a node has no vote: its server has one under the name of another node.
+/// Marks a node that has no vote, because it leads to the same server as another node.
 struct Alias: Hashable, Sendable {
-    /// The node that has the server's vote.
+    /// The index of the other node, which keeps its vote.
     var first: Int
-    /// When to check this again; the distant future while both are connected.
+    /// When to check again whether the nodes share a server; the distant future while both are connected to it.
     var until: Instant
 }

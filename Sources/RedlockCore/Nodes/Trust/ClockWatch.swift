@@ -1,30 +1,41 @@
-/// Compares the wall clock of one node with the client's clock.
+/// Detects when a node's wall clock jumps ahead of the client's clock.
 ///
-/// A node expires keys by its wall clock, so they end early if that clock is set forward or runs too fast. The rule: *when a node's clock
-/// gains, holders renew at once, and renewals always count. A client that sees a gain of more than 3 s between two readings applies the
-/// ordinary quarantine to its own attempts.* A renewal that finds the key shows that no other client has had it, and sets its expiry by
-/// the corrected clock.
+/// A node expires keys by its wall clock, so the keys expire early if that clock is set forward or runs too fast. The
+/// rule has two parts:
 ///
-/// For example, a clock gains 0.5 s: the holder renews within a second, and no request notices. A clock gains 40 s: its keys are gone, and
-/// the holder learns that within a second, while the clients that saw the jump apply their quarantine.
-/// The holder does not reclaim, because a new process has not seen the jump and may have had the lock.
-/// The node record does not store the jump, because the client's own clock may be the wrong one.
+/// 1. *After any jump, holders renew at once, and the node's votes on renewals still count.* A renewal that finds the
+///    key proves that no other client has had the lock. It also sets the expiry by the corrected clock.
+/// 2. *After a jump of more than 3 s between two readings, the client also quarantines the node for its own attempts.*
+///
+/// For example, after a jump of 0.5 s the holder renews within a second, and no request notices. After a jump of 40 s
+/// the node's keys are gone. The holder learns that within a second, and the clients that saw the jump start a
+/// quarantine.
+///
+/// The jump is not stored in the data-loss marker, because the client's own clock may be the wrong one. So a new
+/// process knows nothing of the quarantine, and may take the lock. A holder therefore does not reclaim its key after a
+/// jump: another client may already have had the lock.
 struct ClockWatch: Sendable {
     /// The shortest time between two samples.
     static let interval = Nanoseconds.seconds(1)
 
-    /// The lowest upper bound of ``lead(of:at:policy:)`` since the last gain. So small gains add up, however often the clock is sampled.
+    /// The baseline for detecting a clock jump: the lowest ``lead(of:at:policy:)`` measured since the last jump. A
+    /// sample gives only a range for the lead, so its upper bound is used.
+    ///
+    /// New samples are compared with this baseline, not with the previous sample, so that many small jumps add up and
+    /// are detected.
     private var lowestLead: Int64?
     /// When the next sample may be sent.
     private(set) var due = Instant.distantPast
-    /// The best guess of the node's clock minus ours; nil before the first answer. Only the order in the wait queues depends on it.
+    /// The estimated offset of the node's clock from ours (node minus client); nil before the first reply. Used only to
+    /// order the wait queues.
     private(set) var offset: Nanoseconds?
-    /// When the node last answered a sample, with a time or an error.
+    /// When the node last replied to a request for its time, even with an error.
     var answeredAt = Instant.distantPast
 
     mutating func recordSampleSent(at now: Instant) { due = now + Self.interval }
 
-    /// Moves the guess into the bounds of a sample. So a sample that was read late does not spoil it.
+    /// Updates ``offset`` from a clock sample. The node read its clock between `sentAt` and `now`, which gives a range
+    /// of possible offsets. The estimate moves only if it is outside that range, so a slow reply does not distort it.
     mutating func estimate(wall: Nanoseconds, sentAt: Instant, at now: Instant) {
         let least = wall.count - now.nanoseconds
         let most = wall.count - sentAt.nanoseconds
@@ -33,8 +44,11 @@ struct ClockWatch: Sendable {
         offset = Nanoseconds(min(max(guess, least), most))
     }
 
-    /// Takes a reading that the node made between `sentAt` and now. Returns the least that its clock has gained beyond the allowed drift;
-    /// nil if it may have gained nothing. Each gain is returned once.
+    /// Checks whether the node's clock has jumped ahead. Each jump is returned only once.
+    ///
+    /// - Parameter wall: The node's time, which the node read between `sentAt` and now.
+    /// - Returns: The minimum size of the jump, after subtracting the allowed drift; nil if the reading does not prove
+    ///   a jump.
     mutating func detectGain(wall: Nanoseconds, sentAt: Instant, at context: borrowing Context) -> Nanoseconds? {
         let least = Self.lead(of: wall, at: context.now, policy: context.policy)
         let most = Self.lead(of: wall, at: sentAt, policy: context.policy)
@@ -48,7 +62,8 @@ struct ClockWatch: Sendable {
         return gain
     }
 
-    /// How far the node's clock is ahead of ours, less all gain that the drift allows. It never rises while the clock keeps to the drift.
+    /// The node's clock minus ours, minus all drift allowed up to `instant`. If this value increases, the node's clock
+    /// has jumped or runs faster than allowed.
     private static func lead(of wall: Nanoseconds, at instant: Instant, policy: Policy) -> Int64 {
         let (millions, rest) = instant.nanoseconds.quotientAndRemainder(dividingBy: 1_000_000)
         let rate = Rules.clockGain(partsPerMillion: policy.driftPartsPerMillion)
@@ -57,8 +72,9 @@ struct ClockWatch: Sendable {
 }
 
 extension Rules {
-    /// How much a node's clock may gain on ours, in parts per million, rounded up. This is more than the drift: a lease
-    /// that is valid for 99 % of the TTL tolerates a clock that does 100 % in that time.
+    /// The rate at which a node's clock may run ahead of ours, in parts per million, rounded up. This rate is slightly
+    /// above the drift setting. For example, with 1% drift a lease is valid for 99% of the TTL, so the node's clock may
+    /// run 100/99 times as fast as ours.
     package static func clockGain(partsPerMillion: Int64) -> Int64 {
         (partsPerMillion * 1_000_000 + 999_999 - partsPerMillion) / (1_000_000 - partsPerMillion)
     }

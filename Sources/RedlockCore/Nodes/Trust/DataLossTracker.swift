@@ -1,25 +1,32 @@
-/// Whether a node may have lost locks, and since when.
+/// Tracks whether a node may have lost locks, and when that was noticed.
 ///
-/// A server that restarts, or a replica that is promoted, may lack locks that their holders still rely on. The rule:
+/// A server that restarts, or a replica that is promoted, may lack locks that their holders still rely on. There are
+/// three rules:
 ///
-/// 1. *A node that may have lost locks grants nothing for the quarantine, and holders reclaim their keys meanwhile* (Reclaim.swift).
-///    NFS recovers its locks this way (RFC 7530, section 9.6.2).
-/// 2. *Until the recovery time has passed, its grant counts only if all nodes that answer grant; a job needs all nodes*
-///    (``GrantQuorum``). So one surviving key protects a holder that could not reclaim.
-/// 3. *No attempt outlasts the quarantine* (Validity.swift). So a grant that a node has forgotten is not counted after the node has
-///    given the key to another client.
+/// 1. *A node that may have lost locks grants nothing during the quarantine, and holders reclaim their keys meanwhile*
+///    (Reclaim.swift). NFS recovers its locks this way (RFC 7530, section 9.6.2).
+/// 2. *Until the recovery time has passed, the node's grant counts only if every node that answers also grants. For a
+///    job, all nodes must grant* (``GrantQuorum``). So one surviving key protects a holder that could not reclaim.
+/// 3. *No attempt lasts longer than the quarantine* (Validity.swift). Otherwise an attempt could count a grant from
+///    before the loss, after the node has given the key to another client.
 ///
-/// For example, a node comes back empty, and a client notices that at 10 s. Holders set their keys again at once. The node grants
-/// requests from 13 s, subject to rule 2, and votes like any other node from 46 s, when every lock of 30 s that it lost has expired.
+/// For example, a node comes back empty, and a client notices that at 10 s. Holders set their keys again at once. From
+/// 13 s, the node grants requests, subject to rule 2. By 46 s, every lost lock with a TTL of 30 s has expired, and the
+/// node votes like any other.
 ///
-/// A second holder remains possible if all nodes that answer lack a holder's key when the quarantine ends, or a quorum does when the
-/// recovery ends. A quarantine that covers the TTL rules out both.
+/// A second holder remains possible in two cases. A quarantine that covers the TTL rules out both.
 ///
-/// All times count from when the first client notices the loss and stores that in the ``DataLossMarker``. A server's uptime would not
-/// do, because a server can run for long before its address leads to it, or before it accepts the writes of a reclaim. A loss
-/// during the recovery from another keeps the worse of the two causes, if this client or the record remembers the first.
+/// - When the quarantine ends, the holder's key is missing on every node that answers.
+/// - When the recovery ends, the holder's key is missing on a quorum.
+///
+/// The quarantine and the recovery start when the first client notices the loss. That client stores the time in the
+/// ``DataLossMarker``. The server's uptime cannot be used instead: a server may run for a long time before clients
+/// reach it, or before it accepts the writes of a reclaim.
+///
+/// If the node loses data again during the recovery, the worse of the two causes applies. This requires that the first
+/// cause is still known, either to this client or from the marker.
 struct DataLossTracker: Sendable {
-    /// A loss of data, on this client's clock.
+    /// The cause of a data loss, and when it was noticed on this client's clock.
     struct DataLoss: Hashable, Sendable {
         var cause = DataLossMarker.Cause.declaredEmpty
         var noticedAt = Instant.distantPast
@@ -34,37 +41,41 @@ struct DataLossTracker: Sendable {
         }
     }
 
-    /// What the server said last; nil before the first handshake.
+    /// The server info from the last handshake or probe; nil before the first handshake.
     @Boxed private(set) var seen: ServerInfo?
-    /// When this client last saw that the node's data had changed under it.
+    /// When this client last noticed that the node's server or data set had been replaced.
     private(set) var changeSeenAt = Instant.distantPast
-    /// The loss that this client's attempts wait for, at its latest possible time. It holds whether or not the node stores it.
+    /// The data loss that starts this client's quarantine of the node, whether or not the marker was stored. Holds the
+    /// latest possible time of the loss, so that the quarantine never ends too early.
     private(set) var loss = DataLoss()
-    /// The loss that other clients wait for, at its earliest possible time. It limits reclaims.
+    /// The data loss from which other clients measure their quarantine. A reclaim must arrive before that quarantine
+    /// ends, so this holds the earliest possible time of the loss.
     private(set) var sharedLoss = DataLoss()
-    /// The ID of the record that this client has tried to store last; nil once the node has a valid record.
+    /// The ID of the last marker that this client tried to store; nil once the node has a valid marker.
     var proposedID: UInt64?
-    /// Whether this client's user has no permission to store the record. It may still write locks.
+    /// Whether this client's user lacks permission to store the marker. The user may still be allowed to write locks.
     var isMarkerDenied = false
-    /// The error with which the node has refused that record. Its grants do not count until a probe finds a valid record.
+    /// The error with which the node rejected this client's marker. The node's grants are ignored until a probe finds a
+    /// valid marker.
     var writeError: String?
 
     func recoveryEnd(for workload: Workload, policy: Policy) -> Instant {
         loss.noticedAt + policy.times.raised(for: workload).recovery
     }
 
-    /// The last recovery, which may be over.
+    /// The latest recovery period, even if it has already ended.
     func recovery(for workload: Workload, policy: Policy) -> Quarantine {
         Quarantine(.recovering, since: loss.noticedAt, until: recoveryEnd(for: workload, policy: policy))
     }
 
-    /// The last quarantine, which may be over.
+    /// The latest quarantine, even if it has already ended.
     func quarantine(for workload: Workload, policy: Policy) -> Quarantine {
         Quarantine(
             .dataLoss(loss.cause), since: loss.noticedAt, until: loss.quarantineEnd(for: workload, policy: policy))
     }
 
-    /// Whether this is the server that was seen last, and has lost nothing since. True if nothing shows a difference.
+    /// Whether `info` shows the same server as last time, with no data lost since then. Also true if `info` has too
+    /// little detail to show a change.
     func isUnchanged(_ info: ServerInfo) -> Bool {
         guard let seen else { return false }
         if let now = info.incarnation, let before = seen.incarnation, now != before { return false }
@@ -72,14 +83,16 @@ struct DataLossTracker: Sendable {
         return info.ownMarker?.id == id
     }
 
-    /// Whether another server would have looked different. A new connection may lead anywhere, so there that is required.
+    /// Whether `info` has enough detail to reveal a change of server. If not, the caller must assume a change at every
+    /// handshake, because a new connection may reach any server.
     private func canShowChange(_ info: ServerInfo) -> Bool {
         (info.incarnation != nil && seen?.incarnation != nil) || (info.clock != nil && seen?.ownMarker != nil)
     }
 
-    /// Takes the answer to a handshake or a probe. Returns the record to store, without its ID, if the node has no valid one.
+    /// Processes the server info from a handshake or a probe. If the node has no valid marker, returns the marker to
+    /// store; the caller sets its ID.
     ///
-    /// - Parameter lastContact: When the node's address last led to the data that this client has used so far.
+    /// - Parameter lastContact: When this client last reached the previously known server.
     mutating func observe(
         _ info: ServerInfo, isHandshake: Bool, askedAt: Instant, lastContact: Instant, at context: borrowing Context
     ) -> DataLossMarker? {
@@ -92,7 +105,8 @@ struct DataLossTracker: Sendable {
             let cause = info.causeOfLoss(wasKnown: before != nil, policy: context.policy)
             let wasOverwritten = info.marker != nil && info.marker != before?.marker
             let isNewLoss = isNew || wasOverwritten
-            // The node has refused this client's record, or has been flushed again. Holders may not have reclaimed in either case.
+            // Restart the quarantine if this client tried to write a marker, and the marker is missing. The node has
+            // either rejected the write or been flushed again, so the keys that holders reclaimed may be missing too.
             let isProposalMissing = proposedID != nil && !isMarkerDenied
             if isNewLoss || isProposalMissing {
                 noticeLoss(isNewLoss ? cause : loss.cause, askedAt: askedAt, at: context)
@@ -105,11 +119,14 @@ struct DataLossTracker: Sendable {
         sharedLoss = DataLoss(cause: marker.cause, noticedAt: askedAt - age)
         let noticedAt = context.now - age
         if isNew, before != nil {
-            // A record from before the last contact cannot be about this loss: the address has moved to a server with an old one.
+            // Start the quarantine at the time in the marker, unless the marker is older than `lastContact`. In that
+            // case, the address has moved to a server whose marker is left over from an earlier data loss, so start the
+            // quarantine now.
             let start = noticedAt < lastContact ? context.now : noticedAt
             loss = loss.followed(by: max(marker.cause, .lostData), at: start, policy: context.policy)
         } else if before?.ownMarker == nil, marker.id != proposedID, marker.cause != .declaredEmpty {
-            // Another client was first. Its record may have come while this client was proposing one.
+            // Another client stored its marker first, possibly while this client was writing one. Merge the two losses:
+            // use the worse cause and the later time.
             loss = DataLoss(cause: max(marker.cause, loss.cause), noticedAt: max(noticedAt, loss.noticedAt))
         }
         proposedID = nil
@@ -123,15 +140,17 @@ struct DataLossTracker: Sendable {
 }
 
 extension ServerInfo {
-    /// The record of this incarnation, and the time since its loss was noticed.
+    /// The server's data-loss marker and its age; nil if there is no valid marker. A valid marker belongs to the
+    /// current run of the server (its ``ServerInfo/incarnation``).
     ///
-    /// A record from the future is not valid. After a clock was set back, every new process would otherwise wait for it.
+    /// A marker dated in the future is invalid. Such a date appears when the server's clock is set back, and would make
+    /// every new process wait until that date.
     fileprivate func validMarker(_ policy: Policy) -> (marker: DataLossMarker, age: Nanoseconds)? {
         guard let marker = ownMarker, let clock, marker.noticedAt <= clock + policy.times.reaction else { return nil }
         return (marker, max(clock - marker.noticedAt, .zero))
     }
 
-    /// Why the node has no valid record.
+    /// Infers the cause of the data loss for a node that has no valid marker.
     ///
     /// - Parameter wasKnown: Whether this client has used the node before.
     fileprivate func causeOfLoss(wasKnown: Bool, policy: Policy) -> DataLossMarker.Cause {
@@ -143,7 +162,8 @@ extension ServerInfo {
 }
 
 extension Quarantine {
-    /// What a job waits for when its client meets a server for the first time; after that, the recovery; nil after both.
+    /// The waiting period that a job would face if a new client connected to this server now. This is the quarantine
+    /// while it lasts, then the recovery period, and nil once both have ended.
     package static func atFirstSight(of info: ServerInfo, at now: Instant, policy: Policy) -> Quarantine? {
         var lossTracker = DataLossTracker()
         let context = Context(now: now, policy: policy)

@@ -1,51 +1,51 @@
-/// Which commands a node is sent while it may have lost locks, and which of its answers count.
+/// Decides which commands to send to a node that may have lost locks, and which of the node's replies count as votes.
 ///
-/// A node grants no new lock in the quarantine that follows a loss of data (``DataLossTracker``) or a jump of its clock (``ClockWatch``). Its
-/// renewals always count, unless it is an ``Alias`` of another node.
+/// A node grants no new lock during the quarantine that follows a data loss (``DataLossTracker``) or a clock jump
+/// (``ClockWatch``). The node's votes on renewals always count, unless it is an ``Alias`` of another node.
 struct NodeTrust: Sendable {
-    /// Its index in the list.
+    /// The node's index in the list of nodes.
     let node: Int
-    /// Which server it is, and whether it may have lost locks.
+    /// Tracks the server's identity, and whether the server may have lost locks.
     private(set) var lossTracker = DataLossTracker()
     var primaryCheck = PrimaryCheck()
     var clock = ClockWatch()
     var veto = VetoTimeout()
-    /// The servers that its address led to lately.
+    /// The servers that were recently reached at this node's address.
     var names = ServerNames()
-    /// The node that has this server's vote, if it is another node.
+    /// Non-nil if this node has no vote, because another node leads to the same server.
     var alias: Alias?
-    /// The last jump of its clock that began a quarantine.
+    /// The last jump of the node's clock that started a quarantine.
     private var clockJump = (gain: Nanoseconds.zero, seenAt: Instant.distantPast)
-    /// The end of the quarantine for requests; nil once that was reported.
+    /// When the quarantine for requests ends; nil once the end has been reported to observers.
     private var quarantineEnd: Instant?
     private var warnings: Set<Warning> = []
     private var earlyExpiryReportedAt = Instant.distantPast
 
     init(node: Int) { self.node = node }
 
-    /// Whether the node has listed a replica that was not given up since.
+    /// Whether the server is expected to have replicas; see ``ReplicaWatch/expected``.
     var hasReplicas: Bool { primaryCheck.replicas.expected > 0 }
 
     func needsPrimaryCheck(_ policy: Policy) -> Bool { policy.needingPrimaryCheck.contains(node) }
 
-    /// Whether a vote counts in a round that has begun by this instant.
+    /// Whether the last primary check is recent enough to count this node's vote in a round that began at `instant`.
     func isConfirmed(at instant: Instant, policy: Policy) -> Bool {
         primaryCheck.covers(instant, on: node, policy: policy) || !needsPrimaryCheck(policy)
     }
 
     var aliasEnd: Instant { alias?.until ?? .distantFuture }
 
-    /// When a quarantine or an alias runs out.
+    /// The next time at which a quarantine or an alias expires.
     var deadline: Instant { min(aliasEnd, quarantineEnd ?? .distantFuture) }
 
-    /// Returns true once for each quarantine.
+    /// Returns true once for each quarantine, at the first call after the quarantine has ended.
     mutating func endQuarantineIfOver(at now: Instant) -> Bool {
         guard let end = quarantineEnd, end <= now else { return false }
         quarantineEnd = nil
         return true
     }
 
-    /// Why the node grants no new lock at this instant; nil if it does.
+    /// The quarantine that stops the node from granting new locks at `instant`; nil if there is none.
     func quarantine(for workload: Workload, at instant: Instant, policy: Policy) -> Quarantine? {
         let afterLoss = lossTracker.quarantine(for: workload, policy: policy)
         let afterJump = Quarantine(
@@ -55,7 +55,11 @@ struct NodeTrust: Sendable {
         return instant < latest.until ? latest : nil
     }
 
-    /// The end of its quarantine, or the past. A quarantine has no end while the node refuses writes.
+    /// The time from which the node's grants count, which is normally the end of its quarantine. There are two special
+    /// values:
+    ///
+    /// - The distant past: the node is not in quarantine.
+    /// - The distant future: the node is an ``Alias``, or it is in quarantine and rejects writes.
     func grantsCountFrom(for workload: Workload, at context: borrowing Context) -> Instant {
         guard alias == nil else { return .distantFuture }
         guard let quarantine = quarantine(for: workload, at: context.now, policy: context.policy) else {
@@ -64,10 +68,12 @@ struct NodeTrust: Sendable {
         return lossTracker.writeError == nil ? quarantine.until : .distantFuture
     }
 
-    /// Why the node's grant of this command would not count, so that it is not sent; nil if it would.
+    /// The reason to ignore a grant of this command; nil if a grant would count. A command whose grant would be ignored
+    /// is not sent.
     ///
-    /// A node that has lost its data gets no repair during the quarantine: the next renewal would count that key, although the node may
-    /// have forgotten its grant to another client.
+    /// Background repairs are also refused during the quarantine after a data loss, because the lost data may include
+    /// another client's grant of the same lock. The next renewal would find the repaired key, and wrongly count it as a
+    /// valid vote.
     func reasonNotToCount(_ content: PendingCommand.Content, sentAt: Instant, at context: borrowing Context) -> Vote
         .Failure?
     {
@@ -80,17 +86,19 @@ struct NodeTrust: Sendable {
         return lossTracker.writeError.map { .errorReply($0) } ?? .quarantined(quarantine, at: context.now)
     }
 
-    /// What an answer counts as. A grant does not count if it was requested before the quarantine ended. Every node is believed
-    /// if it says that a key is gone.
+    /// Converts a reply to a vote. A grant is ignored if its command was sent during the node's quarantine. The
+    /// quarantine does not affect other replies, such as "key missing".
     func vote(for answer: Answer, to content: PendingCommand.Content, sentAt: Instant, at context: borrowing Context)
         -> Vote
     {
         let operation = content.command.operation
         guard answer.fits(operation) else { return .failed(.protocolViolation("does not match the command")) }
         let vote = answer.vote
-        // The server confirms the release under its other name.
+        // If this node is an alias (a second address of another node's server), ignore its vote on a release. Otherwise
+        // that server would vote twice.
         if case .verb(.release) = operation { return alias.map { .failed(.sameServer(as: $0.first)) } ?? vote }
-        // The quarantine has not begun while the node refuses its record. The next probe begins it.
+        // Ignore the node's grants if it has rejected the write of the data-loss marker. The quarantine may seem to be
+        // over, but the next probe restarts it if the marker is missing.
         if let error = lossTracker.writeError, content.command.isAcquire, vote.isOurs {
             return .failed(.errorReply(error))
         }
@@ -102,7 +110,8 @@ struct NodeTrust: Sendable {
         return .failed(failure)
     }
 
-    /// Takes the facts of a handshake or a probe, and reports what is new. Returns the command that stores the node's record.
+    /// Processes the server info from a handshake or a probe, and reports changes to observers. Returns the command
+    /// that stores the data-loss marker, if the node needs one.
     mutating func observe(_ info: ServerInfo, isHandshake: Bool, askedAt: Instant, into batch: inout Batch) -> Command?
     {
         let before = lossTracker
@@ -128,7 +137,8 @@ struct NodeTrust: Sendable {
     }
 
     private mutating func beginQuarantine(after before: DataLossTracker, into batch: inout Batch) {
-        // Another machine has another clock. The quarantine covers the keys that expire early because of the difference.
+        // Reset the clock watch if the server has changed, because the new server has a different clock. The difference
+        // may make keys expire early, but the node grants no new locks during the quarantine that starts here.
         if lossTracker.seen?.incarnation != before.seen?.incarnation { clock = ClockWatch() }
         let isWorse = lossTracker.loss.cause > before.loss.cause
         let isNew = quarantineEnd == nil || lossTracker.changeSeenAt != before.changeSeenAt || isWorse
@@ -141,9 +151,11 @@ struct NodeTrust: Sendable {
         quarantineEnd = quarantine.until
     }
 
-    /// Takes the answer to a sample of the node's clock. Returns what the clock has gained; nil if nothing.
+    /// Handles the reply to a clock sample. Returns how far the node's clock has jumped ahead; nil if there was no
+    /// jump.
     mutating func compareClock(_ answer: Answer, sentAt: Instant, into batch: inout Batch) -> Nanoseconds? {
-        // A failing server may answer every command with another kind of error for a time.
+        // Warn about an unreadable clock only if the error is permanent (denied or invalid). Other errors may be
+        // temporary: a failing server can briefly reject every command.
         if case .failed(let error) = answer, error.kind == .denied || error.kind == .invalid {
             warn(.clock, report: .unverified(node: node, error.text), into: &batch)
         }
@@ -160,14 +172,15 @@ struct NodeTrust: Sendable {
         return gain
     }
 
-    /// A clock that is being slewed gains at every reading, and an eviction takes many keys, so these reports have a limit.
+    /// Reports that keys may expire early. The reports are rate-limited, because one cause can produce many of them: a
+    /// gradual clock correction shows up in every sample, and an eviction removes many keys.
     mutating func reportEarlyExpiry(_ report: Report, into batch: inout Batch) {
         guard earlyExpiryReportedAt + Limits.warningInterval <= batch.now else { return }
         earlyExpiryReportedAt = batch.now
         batch.report(report)
     }
 
-    /// Takes the error with which the node has answered the command from ``observe(_:isHandshake:askedAt:into:)``.
+    /// Records that the node rejected this client's write of the data-loss marker, and warns observers.
     mutating func recordWriteError(_ text: String, isDenied: Bool, into batch: inout Batch) {
         lossTracker.isMarkerDenied = isDenied
         lossTracker.writeError = isDenied ? nil : text
@@ -176,7 +189,7 @@ struct NodeTrust: Sendable {
             into: &batch)
     }
 
-    /// What is reported once for each node.
+    /// The warnings that are reported only once for each node.
     enum Warning {
         case serverInfo, clock, eviction, notifications
     }

@@ -1,11 +1,13 @@
-/// The time for which a node that may have lost locks grants no new ones.
+/// A period during which a node that may have lost locks grants no new locks.
 package struct Quarantine: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
-        /// At ``Quarantine/since`` a client noticed that it may have lost its data.
+        /// A client noticed at ``Quarantine/since`` that the node may have lost data.
         case dataLoss(DataLossMarker.Cause)
-        /// The quarantine for that loss is over, but its grant to a job counts only if all nodes grant.
+        /// The node is recovering from a data loss. Its quarantine has ended, but a job can use its grant only if all
+        /// other nodes grant too.
         case recovering
-        /// At ``Quarantine/since`` its wall clock was found to have gained this much on ours, so keys ended early.
+        /// The node's wall clock jumped ahead of ours by this much, so keys expired early. The jump was noticed at
+        /// ``Quarantine/since``.
         case clockJumped(by: Nanoseconds)
     }
 

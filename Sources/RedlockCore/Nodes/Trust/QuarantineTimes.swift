@@ -1,38 +1,45 @@
-/// Who asks for a lock. It decides how long the quarantine is.
+/// The kind of caller that asks for a lock: a request or a job. The workload determines the length of the quarantine.
 package struct Workload: Hashable, Sendable {
-    /// Somebody waits for the answer, and the work is usually short.
+    /// An ordinary lock request: a caller is waiting for the result, and the work is usually short.
     package static let request = Workload(isJob: false)
-    /// Work that had better be late than run twice.
+    /// A job: work that should be delayed rather than run twice.
     package static let job = Workload(isJob: true)
-    /// No workload has a longer quarantine.
+    /// The workload with the longest possible quarantine.
     static let longestJob = job.outlasting(.forever)
 
     let isJob: Bool
-    /// The TTL of the lost locks that it waits for, if that is above the default TTL; otherwise zero. Every request stores it, hence one byte.
+    /// The job's TTL, which the quarantine must outlast. The value is in seconds, capped at 60; zero if the TTL is not
+    /// above the default. It is only one byte wide, because every request stores it.
     fileprivate var ttlSeconds: UInt8 = 0
 
-    /// The workload for a new lock with this TTL.
+    /// Returns this workload, adjusted for a lock with this TTL.
     ///
-    /// Other holders of the lock probably have the same TTL. The rule: *a job's quarantine and recovery outlast its own TTL, up to a TTL of
-    /// 60 s.* Without that limit, a TTL of an hour would stop jobs for an hour after every restart.
+    /// The quarantine should outlast any lock that a node has lost, and other holders of the lock probably use the same
+    /// TTL. The rule: *a job's quarantine and recovery outlast its own TTL, up to a TTL of 60 s.* Without that limit, a
+    /// TTL of an hour would stop jobs for an hour after every restart.
     package func outlasting(_ ttl: Nanoseconds) -> Workload {
         guard isJob, ttl > Settings.defaultTTL else { return self }
         return Workload(isJob: true, ttlSeconds: UInt8(min(ttl, .seconds(60)).secondsRoundedUp))
     }
 }
 
-/// The times that one client applies to a node that may have lost locks. See ``DataLossTracker`` for the rule.
+/// The quarantine and recovery times that this client applies to a node that may have lost locks. See
+/// ``DataLossTracker`` for the rule.
 package struct QuarantineTimes: Hashable, Sendable {
-    /// The quarantine of a server with no sign of earlier use. No attempt lasts longer, and a holder notices a loss within this time.
+    /// The shortest quarantine, which applies to a server that shows no sign of earlier use. An attempt must finish
+    /// within this time, and a holder must notice a data loss within this time.
     package var shortest: Nanoseconds
     package var request: Nanoseconds
     package var job: Nanoseconds
-    /// After this time, the leases that a node may have lost are over, and its grants count like those of any other node.
+    /// The length of the recovery after a data loss. After this time, every lease that the node may have lost has
+    /// expired, so the node's grants count like those of any other node.
     package var recovery: Nanoseconds
-    /// Whether the user has chosen the quarantine. Then only the recovery follows the TTL.
+    /// Whether the user has set the quarantine explicitly. If so, a long TTL lengthens only the recovery, and not the
+    /// quarantine.
     package var isFixed = false
 
-    /// 36 s are the default TTL, the time for which a deposed primary may go on renewing (``PrimaryCheck``), and the drift.
+    /// The default times. The 36 s cover the default TTL (30 s), clock drift (1 s), and 5 s in which an old primary may
+    /// still accept renewals after a failover (``PrimaryCheck``).
     package static let standard = QuarantineTimes(short: .seconds(3), long: .seconds(36))
 
     package init(short: Nanoseconds, long: Nanoseconds) {
@@ -42,19 +49,20 @@ package struct QuarantineTimes: Hashable, Sendable {
         recovery = long
     }
 
-    /// One quarantine for all workloads and servers.
+    /// Uses the same quarantine length for all workloads and servers.
     package init(all length: Nanoseconds) {
         self.init(short: length, long: length)
         recovery = max(length, Self.standard.recovery)
         isFixed = true
     }
 
-    /// The quarantine that outlasts every lease with this TTL: the TTL, 1% for the drift, and 5 s for a deposed primary; in whole seconds.
+    /// The quarantine that outlasts every lease with this TTL, rounded up to whole seconds. It adds 1% for clock drift,
+    /// and 5 s in which an old primary may keep renewing after a failover.
     package static func needed(toOutlast ttl: Nanoseconds) -> Nanoseconds {
         .seconds((ttl + ttl / 100).secondsRoundedUp + 5)
     }
 
-    /// The times for a workload whose TTL may be above the default.
+    /// Returns these times, lengthened if the workload's TTL is above the default.
     package func raised(for workload: Workload) -> QuarantineTimes {
         guard workload.ttlSeconds > 0 else { return self }
         let length = Self.needed(toOutlast: .seconds(Int64(workload.ttlSeconds)))
@@ -73,6 +81,7 @@ package struct QuarantineTimes: Hashable, Sendable {
         }
     }
 
-    /// The time within which a holder must notice a loss and reclaim. Other clients may have the default, whatever this one has.
+    /// The time within which a holder must notice a data loss and reclaim its key. Capped at the default, because other
+    /// clients may use the default even if this client has a longer quarantine.
     package var reaction: Nanoseconds { min(shortest, Self.standard.shortest) }
 }
