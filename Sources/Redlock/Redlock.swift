@@ -5,7 +5,7 @@ internal import RedlockRedis
 /// A client for distributed locks on independent Redis, Valkey, PostgreSQL, MySQL or etcd nodes. The client holds a
 /// lock when a majority of the nodes have granted it.
 ///
-/// Create one instance per process. It connects to every node once, and any number of tasks may use it.
+/// Create one instance per process. The instance connects to every node once, and any number of tasks may use it.
 ///
 /// ```swift
 /// let redlock = try Redlock(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"])
@@ -21,43 +21,46 @@ internal import RedlockRedis
 ///
 /// The client writes warnings and errors to standard error, until you call ``events(bufferingNewest:)``.
 ///
-/// The algorithm is from the Redis documentation, "Distributed locks with Redis". The nodes must be independent of
-/// each other. A primary with its replicas, a set of Sentinels or a whole cluster is one node. With one node, it is the plain lock on a single server.
+/// The algorithm is from the Redis documentation, "Distributed locks with Redis". The nodes must be independent of each
+/// other. A primary with its replicas, a set of Sentinels or a whole cluster is one node. With one node, the algorithm
+/// is the plain lock on a single server.
 public final class Redlock: Sendable {
     /// The settings that the instance was created with.
     public let configuration: Configuration
-    /// The endpoints of the nodes, in the order given; without users and passwords. A node that is in both lists appears once.
+    /// The endpoints of the nodes, in the order given, without user names and passwords. A node that is in both the old
+    /// and the new list appears once.
     public let nodes: [String]
-    /// The number of votes that make a quorum: more than half of the nodes. For two lists, it is the least number of
-    /// nodes that are more than half of each list.
+    /// The number of votes in a quorum: more than half of the nodes. With an old and a new node list, this is the
+    /// smallest number of nodes that includes a majority of each list.
     package let quorum: Int
 
-    /// The databases that hold the keys, one for each node: its endpoint and the number or name of the database.
+    /// The database that holds the keys on each node, identified by the endpoint and the database's number or name.
     package let databases: [String]
 
-    /// See `Quorum.init(nodes:lists:)`.
+    /// The node indices of the old and the new list while nodes are being replaced; see `Quorum.init(nodes:lists:)`.
     package let lists: [NodeSet]
-    /// What each node can do; nil if all can do everything.
+    /// The capabilities of each node's store; nil if all nodes support all lock modes.
     private let stores: [Capabilities]?
     /// Whether a password can change while the instance runs.
     private let hasChangingCredentials: Bool
-    /// What all requests begin with, so that they share its options.
+    /// The template for all acquire requests, with the options that come from the configuration.
     let plainRequest: AcquireRequest
-    /// One for each partition.
+    /// The drivers, one for each partition.
     let drivers: [Driver]
 
-    /// Checks the arguments and starts to connect.
+    /// Creates a client: validates the arguments and starts to connect.
     ///
     /// An unreachable node is not an error here: the client keeps reconnecting in the background.
     ///
     /// - Parameters:
     ///   - nodes: 1 to 15 URLs, each for a different server: `redis://[[user]:password@]host[:port][/database]`, the
     ///     same with `rediss://` if the package trait `TLS` is on (``Configuration/tls``), or
-    ///     `unix://[[user]:password@]/path[?db=database]`. With the package trait `PostgreSQL`, nodes may
-    ///     also be `postgres://[user[:password]@]host[:port]/database`, with the trait `MySQL` the same with `mysql://`, and
-    ///     with the trait `Etcd` `etcd://[user:password@]host[:port]`. A list may mix different stores.
-    ///     Sentinels are `redis+sentinel://[[user]:password@]a:26379,b:26379,c:26379/NAME[/database]`. A cluster is the
-    ///     URL of any member, or `redis+cluster://a,b,c`. `valkey://` and `valkeys://` mean the same as `redis://` and `rediss://`.
+    ///     `unix://[[user]:password@]/path[?db=database]`. With the package trait `PostgreSQL`, nodes may also be
+    ///     `postgres://[user[:password]@]host[:port]/database`, with the trait `MySQL` the same with `mysql://`, and
+    ///     with the trait `Etcd` `etcd://[user:password@]host[:port]`. A list may mix different stores. Sentinels are
+    ///     `redis+sentinel://[[user]:password@]a:26379,b:26379,c:26379/NAME[/database]`. A cluster is the URL of any
+    ///     member, or `redis+cluster://a,b,c`. `valkey://` and `valkeys://` mean the same as `redis://` and
+    ///     `rediss://`.
     ///   - configuration: The client's settings. A value out of range is an error.
     /// - Throws: ``RedlockError`` with the code `invalidArgument`, or with `system` if the process may not open another
     ///   file descriptor.
@@ -67,7 +70,8 @@ public final class Redlock: Sendable {
         try self.init(nodes: NodeList(nodes), configuration: configuration)
     }
 
-    /// Creates a client from a ``NodeList``, which may have an old and a new list. It is otherwise like the initializer that takes URLs.
+    /// Creates a client from a ``NodeList``, which may have an old and a new list. Otherwise the same as the
+    /// initializer that takes URLs.
     ///
     /// - Throws: ``RedlockError`` with the code `invalidArgument` or `system`.
     public convenience init(nodes: NodeList, configuration: Configuration = Configuration()) throws(RedlockError) {
@@ -95,15 +99,15 @@ public final class Redlock: Sendable {
         }
     }
 
-    /// Creates an instance on the nodes of any store.
+    /// Creates a client that uses the given transport, for any kind of store.
     ///
     /// - Parameters:
-    ///   - nodes: The nodes' names in messages.
+    ///   - nodes: The node names, as shown in errors and events.
     ///   - databases: See ``databases``.
-    ///   - lists: The places of the nodes of the old and of the new list, while the list changes.
-    ///   - stores: What each node can do; nil for nodes in memory.
-    ///   - time: The clocks of the instance.
-    ///   - links: Makes the links to the nodes, in the order of their names.
+    ///   - lists: The node indices of the old and the new list, while nodes are being replaced.
+    ///   - stores: The capabilities of each node's store; nil for in-memory nodes.
+    ///   - time: The source of the client's clocks.
+    ///   - makeTransport: Creates the transport for one partition, with the nodes in the order of `nodes`.
     package init(
         nodes: [String], databases: [String], lists: [NodeSet] = [], stores: [Capabilities]? = nil,
         hasChangingCredentials: Bool = false,
@@ -145,7 +149,7 @@ public final class Redlock: Sendable {
         self.drivers = drivers
     }
 
-    /// Blocks until the event loops have done what is due now.
+    /// Blocks until each event loop has finished all work that is currently due.
     package func waitForEventLoops() {
         for driver in drivers { driver.loop.blockUntilIterationEnds() }
     }
@@ -157,12 +161,13 @@ public final class Redlock: Sendable {
 
 // MARK: - Locking
 
-/// For how long a lease is renewed.
+/// Whether a lease is renewed automatically, and until when.
 package enum AutoRenewal {
     case off
-    /// Until its release or a shutdown.
+    /// The lease is renewed until it is released or the client shuts down.
     case on
-    /// Until its release, even during a shutdown. For callers that always release when their work has stopped.
+    /// The lease is renewed until it is released, even during a shutdown. Use this only if the caller always releases
+    /// the lease when its work has stopped.
     case scoped
 }
 
@@ -171,32 +176,37 @@ extension Redlock {
     ///
     /// If the lease cannot be kept, `body` is cancelled ``Configuration/lossMargin`` before the lease expires, so
     /// `body` must respond to cancellation. The function then throws `lost`, whatever `body` returned or threw. It also
-    /// throws `lost` if the release finds that the lock is gone.
-    /// ``shutdown()`` also cancels `body`. If `body` still returns under a valid lock, the function returns its value; if it throws, the function throws `shutDown`.
-    /// Both errors keep what `body` did, in ``RedlockError/bodyResult``.
+    /// throws `lost` if the release finds that the lock is gone. ``shutdown()`` also cancels `body`. If `body` still
+    /// returns under a valid lock, the function returns its value; if it throws, the function throws `shutDown`. Both
+    /// errors carry the outcome of `body` in ``RedlockError/bodyResult``.
     ///
     /// Stalls, reconnects and quarantines do not count towards `wait`; cancellation interrupts these waits. On Redis by
     /// default, acquiring takes at most 11 s longer than `wait`: 5 s for unreachable nodes, the
     /// ``Configuration/quarantine``, and a final attempt of 3 s. Once an outage has lasted 10 s, calls fail at the end
     /// of `wait`. On overloaded nodes, the final attempt may first wait 2 s for capacity.
     ///
-    /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference (on macOS, from 26.4).
-    /// If the lease expires before `body` can start, because this process was paused, the function waits for the lock again until the same deadline.
+    /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference (on
+    /// macOS, from 26.4). If the lease expires before `body` can start, because this process was paused, the function
+    /// waits for the lock again until the same deadline.
     ///
     /// - Parameters:
-    ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
+    ///   - resource: The resource to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - kind: The kind of lock, such as `.fenced` or `.shared`.
-    ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
-    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Zero does not wait
-    ///     for a holder, and neither does a negative time. Split votes are retried even after this time, at most ten times and for 5 s.
-    ///   - reentrant: What happens if the calling task is in the body of another call for this lock. If true, `body` runs at once under
-    ///     that lease, which must satisfy `kind`; a minimum hold is refused. If false, the default, the function throws `alreadyHeld`.
-    ///     Other tasks wait for the lock, even if they were started in that body.
+    ///   - ttl: The time after which the lock expires if its holder dies: 10 ms (on etcd 5 s) to 24 hours. Default:
+    ///     ``Configuration/ttl``, 30 s.
+    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. With zero or a
+    ///     negative time, the call does not wait for a holder. Split votes are retried even after this time, at most
+    ///     ten times and for 5 s.
+    ///   - reentrant: Whether the call may be nested in the body of another call for this lock. If true, `body` runs
+    ///     immediately under the outer lease, which must satisfy `kind`; a minimum hold is rejected. If false, the
+    ///     default, the function throws `alreadyHeld`. Other tasks wait for the lock, even if they were started in that
+    ///     body.
     ///   - isolation: The caller's actor. Keep the default.
-    ///   - body: The work that needs the lock. Its argument is the lease.
+    ///   - body: The work that needs the lock. Receives the lease as its argument.
     /// - Returns: The value that `body` returned.
-    /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError`` with
-    ///   the code `heldByAnother`, `alreadyHeld`, `unavailable`, `accessDenied`, `expired`, `lost`, `shutDown` or `invalidArgument`.
+    /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or
+    ///   ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `accessDenied`, `expired`,
+    ///   `lost`, `shutDown` or `invalidArgument`.
     public func withLock<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration? = nil,
         waitingUpTo wait: Duration, reentrant: Bool = false, isolation: isolated (any Actor)? = #isolation,
@@ -216,10 +226,10 @@ extension Redlock {
         }
     }
 
-    /// Runs `body` under the lock if no other client holds it. It does not wait for a holder, and is otherwise like
+    /// Runs `body` under the lock if no other client holds it. Does not wait for a holder, and otherwise behaves like
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
-    /// - Returns: What `body` returned; nil if another client holds the lock.
+    /// - Returns: The value that `body` returned; nil if another client holds the lock.
     /// - Throws: The same errors as `withLock`, except `heldByAnother`. If too few nodes are reachable, the call throws
     ///   instead of returning nil.
     public func withLockIfAvailable<Held, Value>(
@@ -237,18 +247,22 @@ extension Redlock {
         }
     }
 
-    /// Acquires the lock, for callers that cannot put their work into a closure. Keep the lease, and release it.
+    /// Acquires the lock, for callers that cannot put their work into a closure. The caller must keep a reference to
+    /// the lease, and release it when the work is done.
     ///
-    /// The lease is valid when the function returns, as far as a process can know. If the task is cancelled, no key is left behind.
+    /// The function checks that the lease is valid just before returning it. If the task is cancelled, no key is
+    /// left behind.
     ///
     /// - Parameters:
-    ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
+    ///   - resource: The resource to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - kind: The kind of lock. Default: exclusive, without a fencing token.
-    ///   - ttl: How long the lock lasts unless it is renewed: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
+    ///   - ttl: How long the lock lasts unless it is renewed: 10 ms (on etcd 5 s) to 24 hours. Default:
+    ///     ``Configuration/ttl``, 30 s.
     ///   - wait: As in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
-    ///   - autoRenew: Whether the lease is renewed after a third of its TTL, and at least every 5 s. Default true. Otherwise call ``Lease/extend(ttl:)``.
-    /// - Throws: `CancellationError`; or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `shutDown`,
-    ///   `accessDenied` or `invalidArgument`.
+    ///   - autoRenew: Whether the lease is renewed automatically: after a third of its TTL, and at least every 5 s.
+    ///     Default true. If false, call ``Lease/extend(ttl:)``.
+    /// - Throws: `CancellationError`; or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`,
+    ///   `expired`, `shutDown`, `accessDenied` or `invalidArgument`.
     public func acquire<Held>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration? = nil,
         waitingUpTo wait: Duration, autoRenew: Bool = true
@@ -265,9 +279,10 @@ extension Redlock {
         }
     }
 
-    /// Acquires the lock if no other client holds it. It does not wait for a holder, and is otherwise like ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``.
+    /// Acquires the lock if no other client holds it. Does not wait for a holder, and otherwise behaves like
+    /// ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``.
     ///
-    /// - Returns: Nil if another client holds the lock.
+    /// - Returns: The lease; nil if another client holds the lock.
     /// - Throws: The same errors as `acquire`, except `heldByAnother`. If too few nodes are reachable, the call throws
     ///   instead of returning nil.
     public func tryAcquire<Held>(
@@ -281,9 +296,9 @@ extension Redlock {
         }
     }
 
-    /// Acquires the lock, and returns a lease that may be over before this task continues.
+    /// Acquires the lock. The returned lease may already have expired by the time this task resumes.
     ///
-    /// If the work must not begin on such a lease, the caller checks the lease and calls ``giveUp(_:until:)``.
+    /// A caller that needs a valid lease must check the lease, and call ``giveUp(_:until:)`` if it is invalid.
     package func acquire<Held>(
         _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration?, until deadline: Instant,
         renewal: AutoRenewal
@@ -309,9 +324,11 @@ extension Redlock {
         return lease
     }
 
-    /// Releases a lease that was over, or lost, before its holder began.
+    /// Releases a lease that expired or was lost before the holder's work started. If the function returns, the caller
+    /// can try to acquire the lock again.
     ///
-    /// - Throws: ``RedlockError`` with the code `expired` if no time is left to acquire the lock again.
+    /// - Throws: ``RedlockError`` with the code `expired` if the deadline has passed, or `shutDown` if the client is
+    ///   shutting down.
     package func giveUp(_ lease: Lease, until deadline: Instant) async throws(RedlockError) {
         let loss = await lease.lossOrLapse()
         await lease.release()
@@ -323,10 +340,10 @@ extension Redlock {
             votes: loss?.votes ?? [])
     }
 
-    /// The end of a wait that begins now. A negative length is zero.
+    /// Returns the deadline for a wait that starts now. A negative `wait` is treated as zero.
     package func deadline(after wait: Duration) -> Instant { driver.clock.now() + Nanoseconds(max(wait, .zero)) }
 
-    /// Checks the arguments, and turns them into the engine's request.
+    /// Validates the arguments, and builds the acquire request for the engine.
     private func makeRequest(
         for resource: Resource, kind: LockKind<some Lease>, ttl: Duration, until deadline: Instant, renewal: AutoRenewal
     ) throws -> AcquireRequest {
@@ -356,12 +373,13 @@ extension Redlock {
         return details
     }
 
-    /// Shuts down: waiting callers are refused, holders are told to stop, and the connections are closed. No `lost` event is reported.
+    /// Shuts the client down: waiting calls fail, holders are told to stop, and the connections are closed. No `lost`
+    /// event is reported.
     ///
-    /// The bodies of locks, jobs and leaders are cancelled, and their locks are renewed until they have stopped, however long that takes.
-    /// If the body of `withLock` still returns under a valid lock, the call returns its value. The other calls throw `shutDown`.
-    /// A lease from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)`` is not renewed any more: release it,
-    /// or the function waits until it expires.
+    /// The bodies of locks, jobs and leaders are cancelled, and their locks are renewed until the bodies have stopped,
+    /// however long that takes. If the body of `withLock` still returns under a valid lock, the call returns its value.
+    /// The other calls throw `shutDown`. A lease from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)`` is not renewed any
+    /// more: release it, or the function waits until it expires.
     ///
     /// The function returns when all leases have ended, and the nodes have confirmed the releases or 3 s have passed.
     /// Retrying a release can add 5 s (13 s on SQL servers). Retrying to store a run's success or a minimum hold can

@@ -1,17 +1,18 @@
 package import RedlockCore
 
-/// The commands that take a lock away from one holder, made from the nodes' reports.
+/// The commands that forcibly release one holder's lock, built from the nodes' reports on the key.
 package struct Break: Sendable {
     package struct AmbiguousOwnerID: Error {}
 
-    /// The holder's name on most nodes.
+    /// The holder's name, as most nodes report it.
     package let label: String
-    /// The commands for all nodes. Each changes only a key with its owner ID.
+    /// The release commands to send to all nodes. Each command changes the key only if the owner ID matches.
     package private(set) var commands: [Command] = []
 
-    /// Nil if no node has an owner ID that begins with the digits.
+    /// Finds the owner ID that begins with `digits`: first among the holders, then among keys without a quorum. Returns
+    /// nil if no node has such an owner ID.
     ///
-    /// - Parameter keys: What each node says; nil for a node that did not answer.
+    /// - Parameter keys: Each node's report on the key; nil for a node that did not answer.
     package init?(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], digits: String) throws(AmbiguousOwnerID) {
         func ownerIDs(_ values: [StoredValue]) -> Set<OwnerID> {
             Set(values.compactMap { $0.owner?.ownerID }.filter { $0.description.utf8.starts(with: digits.utf8) })
@@ -20,7 +21,8 @@ package struct Break: Sendable {
         let held = ownerIDs(LockReport(keys, lists: lists).holders)
         let found = held.isEmpty ? ownerIDs(values.flatMap(\.holders)) : held
         guard found.count <= 1 else { throw AmbiguousOwnerID() }
-        // Of very many readers, the nodes list only some. A whole owner ID needs no list.
+        // A node truncates a very long list of readers, so the holder may be missing from the list. In that case, use
+        // `digits` itself as the owner ID. This works only if the caller passed the complete ID.
         let isListCut = keys.contains { ($0?.holderCount ?? 0) > Limits.reportedHolders }
         guard let ownerID = found.first ?? (isListCut ? OwnerID(digits.utf8) : nil) else { return nil }
 

@@ -1,19 +1,21 @@
 package import RedlockCore
 
-/// Whether the minimum hold or the long lock of one key must be copied to a new list of nodes.
+/// Whether a key must be copied to the new nodes when the node list changes. Only long-lived keys need copying: locks
+/// with a long TTL, and keys that are kept until a minimum hold time ends.
 package enum CarryOver: Hashable, Sendable {
-    /// The key has nothing that outlives the recovery time.
+    /// There is nothing to copy: no lock on this key lasts longer than the recovery period.
     case nothing
-    /// A quorum of the new list has it, for all of its time.
+    /// A quorum of the new list already has the key, for the lock's full remaining time.
     case complete(Command)
-    /// It keeps clients out, and the new list has it on fewer nodes than a quorum.
+    /// The key is on enough nodes to block other clients, but not yet on a quorum of the new list.
     case needed(Command)
-    /// The same, but only because nodes are away: it may also be left over on a minority.
+    /// The key may need copying, as in ``needed(_:)``. But some nodes are unreachable, so it is unknown whether the key
+    /// is a held lock or just a leftover on a minority of the nodes.
     case unconfirmed(Command)
-    /// Too few nodes answered.
+    /// Too few nodes answered to decide whether the key must be copied.
     case unknown
 
-    /// - Parameter keys: What each node says; nil for a node that did not answer.
+    /// - Parameter keys: Each node's report on the key; nil for a node that did not answer.
     package init(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], recovery: Nanoseconds) {
         let quorum = Quorum(nodes: keys.count, lists: lists)
         let silent = NodeSet(first: keys.count).filter { keys[$0] == nil }
@@ -26,7 +28,8 @@ package enum CarryOver: Hashable, Sendable {
         func nodes(lasting time: Nanoseconds) -> NodeSet {
             report.nodes.filter { (keys[$0]?.remaining ?? .zero) >= time }
         }
-        // For how long clients are kept out. Fewer nodes than a quorum do that, if the others are too few or away.
+        // Find out for how long the key will block other clients. They are blocked as long as too few nodes are both
+        // reachable and free to make a quorum.
         let times = report.nodes.compactMap { keys[$0].map { min($0.remaining, Limits.copiedKeyTime) } }
         let longest = times.filter { quorum.isOutOfReach(without: nodes(lasting: $0).union(silent)) }.max()
         guard let ownerID = report.value?.owner?.ownerID, let time = longest else {
@@ -35,14 +38,16 @@ package enum CarryOver: Hashable, Sendable {
         }
         let command =
             Command(.verb(.repair(milliseconds: time.millisecondsRoundedUp)), key: key, ownerID: ownerID)
-        // The keys were not all set in the same moment.
+        // The key was not set on all nodes at the same moment, so its expiry differs between nodes. Count a node as
+        // having the key even if its copy expires early, by up to `recovery`.
         let having = nodes(lasting: time - recovery)
         let isConfirmed = quorum.isOutOfReach(without: having)
         let isComplete = Quorum(nodes: keys.count, lists: lists.suffix(1)).isMet(by: having)
         self = isComplete ? .complete(command) : isConfirmed ? .needed(command) : .unconfirmed(command)
     }
 
-    /// The command that copies it. It is worth sending even if a quorum has it, because a node of that quorum may fail.
+    /// The command that copies the key; nil if there is nothing to copy, or if that is unknown. A `complete` key has a
+    /// command too, because a node that has the key may still fail.
     package var command: Command? {
         switch self {
         case .complete(let command), .needed(let command), .unconfirmed(let command): command
@@ -52,7 +57,8 @@ package enum CarryOver: Hashable, Sendable {
 }
 
 extension KeyReport {
-    /// Whether it is a lock that outlasts the step of the change in which clients have both lists.
+    /// Whether the key is an exclusive lock whose remaining TTL is finite and longer than `recovery`. During a node
+    /// list change, such a lock still exists when clients stop using the old list.
     fileprivate func outlives(_ recovery: Nanoseconds) -> Bool {
         switch value {
         case .lock: remaining > recovery && remaining < .forever

@@ -5,22 +5,23 @@ internal import RedlockPlatform
 
 /// The state of a job's runs, read from the job record; see `Redlock.jobStatus(of:)`.
 public struct JobStatus: Hashable, Sendable {
-    /// One attempt at a run. Its strings are untrusted: anyone with write access to the nodes can set them. ``description``
-    /// escapes them.
+    /// One attempt at a run. The strings are untrusted: anyone with write access to the nodes can set them.
+    /// ``description`` escapes them.
     public struct Attempt: Hashable, Sendable {
         /// The name of the run.
         public let run: String
-        /// One more than the number of earlier failures of the run.
+        /// The attempt number: 1 plus the number of earlier failures of the same run.
         public let number: Int
-        /// Whether this is the last attempt that the process's policy allows for the run.
+        /// Whether this is the last attempt that the retry policy of the process allows for the run.
         public let isLastAllowed: Bool
-        /// The name of the process (`Redlock.Configuration.holder`); empty if it has none.
+        /// The name of the process that made the attempt (`Redlock.Configuration.holder`); empty if the process has no
+        /// name.
         public let holder: String
-        /// When the attempt started, by the clock of the process that ran it.
+        /// The start time of the attempt, by the clock of the process that made the attempt.
         public let startTime: Redlock.Timestamp
-        /// How long the attempt took; nil if it is still running or its process died.
+        /// The duration of the attempt; nil if the attempt is still running or its process died.
         public let duration: Duration?
-        /// Why the attempt failed; nil if it did not.
+        /// The reason why the attempt failed; nil if the attempt has not failed.
         public let failure: String?
         /// The exit code of a failed command; otherwise nil.
         public let exitCode: Int32?
@@ -30,7 +31,7 @@ public struct JobStatus: Hashable, Sendable {
     package let latest: Attempt?
     /// The attempt in progress; nil if there is none.
     public let running: Attempt?
-    /// The latest attempt, if it was cancelled or shut down and no other has begun since.
+    /// The latest attempt, if it was cancelled or stopped by a shutdown; otherwise nil.
     public let interrupted: Attempt?
     /// The last attempt that succeeded; nil if none has.
     public let lastSuccess: Attempt?
@@ -43,14 +44,17 @@ public struct JobStatus: Hashable, Sendable {
 extension Redlock {
     /// Reads the record of a job from all nodes. The call is read-only and takes up to three round trips.
     ///
-    /// - Returns: Nil if no run of a job with this name has ever begun or been skipped, or the nodes have lost its record. Plain locks have no record.
-    /// - Throws: `RedlockError` with the code `unavailable` if too few nodes answer, or `invalidArgument` if the name is empty, too long or reserved, or if several names are given.
+    /// - Returns: Nil if no run of a job with this name has ever begun or been skipped, or the nodes have lost its
+    ///   record. Plain locks have no record.
+    /// - Throws: `RedlockError` with the code `unavailable` if too few nodes answer, or `invalidArgument` if the name
+    ///   is empty, too long or reserved, or if several names are given.
     public func jobStatus(of resource: some ResourceConvertible) async throws(RedlockError) -> JobStatus? {
         let resource = resource.lockResource
         var record = try await jobRecord(of: resource)
         guard record.latest != nil || record.lastSkipped != nil else { return nil }
         if let latest = record.latest, latest.outcome == nil, try await !mayHold(resource, lease: latest.holder.lease) {
-            // The attempt may have ended in order since the first read.
+            // The lease is gone, but the attempt may have finished normally since the first read. So read the record
+            // again before treating the attempt's process as dead.
             record = try await jobRecord(of: resource)
             if record.latest == latest { record.add(latest.afterLease) }
         }
@@ -102,7 +106,8 @@ extension JobStatus.Attempt: CustomStringConvertible {
         }
     }
 
-    /// One line: `run v42, attempt 1, started 2026-12-01T03:00:02Z by web-3 pid=4711, took 7.2 s: exit code 3`.
+    /// A one-line summary:
+    /// `run v42, attempt 1, started 2026-12-01T03:00:02Z by web-3 pid=4711, took 7.2 s: exit code 3`.
     public var description: String {
         var text = "run \(run.excerpt()), attempt \(number), started \(startTime)"
         if !holder.isEmpty { text += " by \(holder.excerpt())" }

@@ -1,52 +1,57 @@
 package import RedlockCore
 
-// What the nodes say about a lock, for people who ask who holds it. No lock request depends on it.
+// This file is for diagnostics and operator commands only. No lock request depends on it.
 
-/// Who holds a lock, according to what its nodes say.
+/// The state and the holders of a lock, derived from each node's report on the key.
 package struct LockReport: Hashable, Sendable {
     package enum State: Hashable, Sendable {
-        /// A quorum of nodes has the same value. While the list of nodes changes, a quorum of one list is enough,
-        /// because the holder may know only that one.
+        /// A quorum of nodes has the same value. While the node list changes, a quorum of either list is enough,
+        /// because the holder may be configured with only that list.
         case held
         /// No node that answered has the key.
         case free
-        /// Some nodes have a key, and no value can have a quorum. The keys belong to a running attempt, a dead client
-        /// or a lost lease. Enough nodes are free for the next client.
+        /// Nobody holds the lock, and the next client can acquire it. Some nodes still have a key from an attempt in
+        /// progress, a dead client or a lost lease.
         case leftover
-        /// The same, but too few nodes are free: nobody holds the lock, and nobody can acquire it until keys expire.
+        /// Nobody holds the lock, but so many nodes have a key that nobody can acquire it until some keys expire.
         case split
-        /// Nobody holds the lock, and the nodes keep it for the head of their wait queue.
+        /// Nobody holds the lock, and the nodes reserve it for the first request in their wait queue.
         case reserved
-        /// Too few nodes answered.
+        /// Too few nodes answered to determine the state.
         case unclear
     }
 
     package private(set) var state: State
-    /// The holder's value, or else the one that most nodes have, and these nodes; the first of them if two have as
-    /// many.
+    /// The stored value of the lock's holder. If there is no holder, this is the value that most nodes have (the first,
+    /// if there is a tie). ``nodes`` lists the nodes that have this value.
     package private(set) var value: StoredValue?
     package private(set) var nodes = NodeSet()
-    /// All holders, if they are several beside each other.
+    /// The value of each holder. Shared locks and semaphores can have several holders.
     package private(set) var holders: [StoredValue] = []
-    /// The whole key of one of these nodes, of the kind of lock that most of them have.
+    /// The complete stored value, with all readers or permit holders, from one of ``nodes``. If these nodes disagree on
+    /// the kind of lock, the most common kind is chosen.
     package private(set) var key: StoredValue?
-    /// How long this state can last at most if nobody extends, releases or acquires the lock: `held` until a quorum of keys is
-    /// gone, `split` and `reserved` until a quorum of nodes is free, `leftover` until the last key is gone; `forever` for keys without an
-    /// expiry. Zero in other states.
+    /// The maximum time that this state can last if nobody extends, releases or acquires the lock. The time is
+    /// `forever` for keys without an expiry, and zero in states that are not listed here.
+    ///
+    /// - `held`: until fewer than a quorum of nodes have the key.
+    /// - `split` and `reserved`: until a quorum of nodes is free.
+    /// - `leftover`: until the last key with ``value`` expires.
     package private(set) var remaining = Nanoseconds.zero
-    /// Whether new readers are refused because of a writer.
+    /// Whether new readers are refused because a writer is waiting.
     package private(set) var hasWaitingWriter = false
-    /// The number of holders. With very many, ``holders`` has only some of them.
+    /// The total number of holders. If there are very many, ``holders`` lists only some of them.
     package private(set) var holderCount = 0
-    /// The first requests that wait, as any of the nodes knows them.
+    /// The first waiting requests, merged from the wait queues of all nodes.
     package private(set) var waiters: [WaitQueue.Waiter] = []
 
-    /// One client's keys, as each of the nodes has them.
+    /// One client's stored values, and the nodes that have them.
     private struct Owner {
         var values: [StoredValue] = []
         var nodes = NodeSet()
 
-        /// The most common label of the most common owner ID.
+        /// The value that represents this client. If the nodes disagree, the most common owner ID is chosen, and then
+        /// that ID's most common label.
         var value: StoredValue? {
             let ownerID = values.mostCommon { $0.owner?.ownerID }?.owner?.ownerID
             return values.filter { $0.owner?.ownerID == ownerID }.mostCommon { $0 }
@@ -54,7 +59,7 @@ package struct LockReport: Hashable, Sendable {
     }
 
     /// - Parameters:
-    ///   - keys: What each node says; nil for a node that did not answer.
+    ///   - keys: Each node's report on the key; nil for a node that did not answer.
     ///   - lists: See ``Quorum/init(nodes:lists:)``.
     package init(_ keys: [KeyReport?], lists: [NodeSet] = []) {
         let quorum = Quorum(nodes: keys.count, lists: lists)
@@ -64,7 +69,9 @@ package struct LockReport: Hashable, Sendable {
         let owners = Self.owners(keys)
         let taken = owners.reduce(NodeSet()) { $0.union($1.nodes) }
         let reserving = all.filter { keys[$0]?.value == .reserved }
-        // A holder may have a quorum of the old list, and an attempt that is under way more nodes of a new one.
+        // Find the holders by testing each owner for a quorum. Picking the owner with the most nodes would be wrong
+        // while the node list changes: the holder may have a quorum of the old list, while another client's attempt has
+        // more nodes in the new list.
         let holders = owners.filter { quorum.isMetInOneList(by: $0.nodes) }
         self.holders = holders.compactMap(\.value)
         state = .free
@@ -74,7 +81,8 @@ package struct LockReport: Hashable, Sendable {
         for waiter in keys.flatMap({ $0?.waiters ?? [] }).sorted(by: { $0.order < $1.order })
         where waiter.order != waiters.last?.order && waiters.count < Limits.reportedWaiters { waiters.append(waiter) }
 
-        /// How long it takes until the nodes that still have their key meet the condition.
+        /// Returns the time until `isOver` becomes true as the keys on `nodes` expire. `isOver` receives the nodes that
+        /// still have a key.
         func time(until isOver: (NodeSet) -> Bool, of nodes: NodeSet) -> Nanoseconds {
             func left(_ node: Int) -> Nanoseconds { keys[node]?.remaining ?? .forever }
             return nodes.map(left).sorted().first { time in isOver(nodes.filter { left($0) > time }) } ?? .forever
@@ -114,7 +122,7 @@ package struct LockReport: Hashable, Sendable {
 
     private static func owners(_ keys: [KeyReport?]) -> [Owner] {
         var owners: [Owner] = []
-        // For look-up only.
+        // The index of each identity in `owners`. Used only for lookup, never iterated.
         var entries: [StoredValue: Int] = [:]
         for (node, key) in keys.enumerated() {
             for value in key?.value?.holders ?? [] {
@@ -135,7 +143,7 @@ extension StoredValue {
         if case .sharedHolders(let want, _) = self { .sharedHolders(want, []) } else { self }
     }
 
-    /// The same for all keys of one holder, whatever their labels.
+    /// The value without its label, so that all keys of one holder compare equal.
     fileprivate var identity: StoredValue {
         switch self {
         case .lock(let ownerID, _): .lock(ownerID, label: "")

@@ -2,7 +2,7 @@ public import Redlock
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// Who holds a lock and for how much longer, as reported by the nodes; see `Redlock.status(of:)`.
+/// The holders of a lock and their remaining time, as reported by the nodes; see `Redlock.status(of:)`.
 ///
 /// The status is a snapshot for diagnostics. Never use it to decide whether to write: acquire the lock instead.
 public struct LockStatus: Hashable, Sendable {
@@ -10,9 +10,9 @@ public struct LockStatus: Hashable, Sendable {
     ///
     /// More values may be added, so a `switch` needs a `default` case.
     public struct State: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
-        /// The name, as `redlock status --json` prints it.
+        /// The name of the state, as `redlock status --json` prints it.
         public let rawValue: String
-        /// The name.
+        /// The name of the state.
         public var description: String { rawValue }
 
         /// Creates a state from its name.
@@ -24,14 +24,15 @@ public struct LockStatus: Hashable, Sendable {
         public static let held = State(rawValue: "held")
         /// No node that answered has a holder's key.
         public static let free = State(rawValue: "free")
-        /// Nobody holds the lock, and another client can acquire it. A few nodes have a key from an attempt in progress,
-        /// a crashed client or a lost lease.
+        /// Nobody holds the lock, and another client can acquire it. A few nodes have a key from an attempt in
+        /// progress, a crashed client or a lost lease.
         public static let leftover = State(rawValue: "leftover")
-        /// Nobody holds the lock, and nobody can acquire it until keys expire: the nodes are split between several attempts.
+        /// Nobody holds the lock, and nobody can acquire it until keys expire: the nodes are split between several
+        /// attempts.
         public static let split = State(rawValue: "split")
         /// Nobody holds the lock, and the nodes reserve it for the first request in ``LockStatus/waiters``.
         public static let reserved = State(rawValue: "reserved")
-        /// Too few nodes answered.
+        /// Too few nodes answered to determine the state.
         public static let unclear = State(rawValue: "unclear")
     }
 
@@ -39,9 +40,9 @@ public struct LockStatus: Hashable, Sendable {
     ///
     /// More values may be added, so a `switch` needs a `default` case.
     public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
-        /// The name, as `redlock status --json` prints it.
+        /// The name of the kind, as `redlock status --json` prints it.
         public let rawValue: String
-        /// The name.
+        /// The name of the kind.
         public var description: String { rawValue }
 
         /// Creates a kind from its name.
@@ -59,12 +60,13 @@ public struct LockStatus: Hashable, Sendable {
 
     /// A client that owns the lock's key on at least one node.
     public struct Owner: Hashable, Sendable {
-        /// The owner ID of the lease: 40 hexadecimal digits. For a client of another library, the first 128 bytes of the stored value.
+        /// The owner ID of the lease: 40 hexadecimal digits. For a client of another library, the first 128 bytes of
+        /// the stored value.
         public let id: String
-        /// The client's name (`Redlock.Configuration.holder`), truncated to 128 bytes; empty if it has none.
+        /// The client's name (`Redlock.Configuration.holder`), truncated to 128 bytes; empty if the client has no name.
         ///
-        /// Anyone with write access to the nodes can put any characters here, and into a foreign ``id``. ``description`` escapes
-        /// them.
+        /// Anyone with write access to the nodes can put any characters into the name, and into a foreign ``id``.
+        /// ``description`` escapes them.
         public let name: String
         /// Whether the stored value is not in this library's format.
         public let isForeign: Bool
@@ -80,21 +82,22 @@ public struct LockStatus: Hashable, Sendable {
 
     /// The state of the lock on one node.
     public struct Node: Hashable, Sendable {
-        /// The endpoint, without user and password.
+        /// The node's address, without user and password.
         public let node: String
         /// The owners of the key on this node: up to 256 for shared locks and semaphores; empty if there is no key.
         public let owners: [Owner]
-        /// The first of them; nil for no key.
+        /// The first of ``owners``; nil if the node has no key.
         package var owner: Owner? { owners.first }
         /// The key's remaining TTL; nil if there is no key, or if the key has no expiry.
         public let remaining: Duration?
         /// The highest fencing token that the node accepted; nil if there is none.
         public let fencingToken: Int64?
-        /// The revision of etcd at which the key was last changed, as `etcdctl` prints it (`mod_revision`); nil for other stores.
+        /// The etcd revision at which the key was last changed, as `etcdctl` prints it (`mod_revision`); nil for other
+        /// stores.
         package let revision: Int64?
-        /// Why the key could not be read from this node; nil on success.
+        /// The reason why the key could not be read from this node; nil on success.
         public let failure: Redlock.NodeVote?
-        /// Whether the failure is a value that is too long to be read.
+        /// Whether the read failed because the stored value is too long.
         package let isValueTooLong: Bool
     }
 
@@ -108,31 +111,31 @@ public struct LockStatus: Hashable, Sendable {
     public let holders: [Owner]
     /// The total number of holders, including any that ``holders`` omits.
     public let holderCount: Int
-    /// The waiting requests, in queue order: the first of each process, and at most 64. Empty on stores
-    /// other than Redis and Valkey.
+    /// The waiting requests in queue order, at most 64. Only the first request of each process is listed. Empty on
+    /// stores other than Redis and Valkey.
     public let waiters: [Waiter]
     /// The kind of lock stored on the nodes; `exclusive` if no node has a key.
     public let kind: Kind
     /// The number of permits that the most recent client specified; nil unless the resource is a semaphore.
     public let permits: Int?
-    /// How many nodes have a key of ``owner``.
+    /// The number of nodes that have a key of ``owner``.
     package let keys: Int
-    /// How long this state lasts if no client does anything; holders renew their leases. Nil in the states `free` and `unclear`,
-    /// and if keys have no expiry.
+    /// The time until this state ends if no client does anything (normally, holders renew their leases). Nil in the
+    /// states `free` and `unclear`, and if keys have no expiry.
     ///
     /// - `held`: until fewer than a quorum of nodes have the key. The holder's own validity ends a little earlier.
     /// - `split`: until somebody can acquire the lock.
     /// - `reserved`: until the first waiter loses its place in the queue, unless it renews that place.
     /// - `leftover`: until the last key of ``owner`` is gone.
     public let remaining: Duration?
-    /// Whether new readers are refused because a writer waits, or a request for a permit.
+    /// Whether new readers are refused because a writer or a request for a permit is waiting.
     package let hasWaitingWriter: Bool
     /// The state on each node, in the order of the node list.
     public let nodes: [Node]
 
     /// The highest fencing token that a node accepted; nil if there is none.
     public var fencingToken: Int64? { nodes.compactMap(\.fencingToken).max() }
-    /// How many nodes said whose key they have.
+    /// The number of nodes from which the key was read successfully.
     package var answers: Int { nodes.count { $0.failure == nil } }
 }
 
@@ -140,9 +143,9 @@ public struct LockStatus: Hashable, Sendable {
 
 extension LockStatus {
     /// - Parameters:
-    ///   - keys: What each node says, or why it says nothing.
+    ///   - keys: Each node's report on the key, or its error.
     ///   - lists: See `Quorum.init(nodes:lists:)`.
-    ///   - vote: Makes a vote of a node's failure.
+    ///   - vote: Converts a failure and the node's index to a `NodeVote`.
     init(
         of resource: Resource, keys: [Result<KeyReport, Vote.Failure>], nodes names: [String], lists: [NodeSet],
         vote: (Vote.Failure, Int) -> NodeVote
@@ -219,22 +222,23 @@ extension LockStatus.Kind {
     }
 }
 
-// MARK: - Words
+// MARK: - Descriptions
 
 extension LockStatus.Owner: CustomStringConvertible {
-    /// The name, and the first digits of the owner ID.
+    /// The client's name and the first digits of the owner ID, or the stored value if the owner is foreign.
     public var description: String {
         isForeign ? "another program (value: \(id.printable))" : "\(processName), owner \(id.prefix(Self.shownDigits))"
     }
 
-    /// `web-3 (pid 4711)`, and the text that the client has added to its name.
+    /// The client's name for display, such as `web-3 (pid 4711)`, including any text that the client has added.
     package var processName: String {
         let words = name.printable.split(separator: " ").filter { !$0.hasPrefix("start=") }
         guard !words.isEmpty else { return "an unnamed client" }
         return words.map { $0.hasPrefix("pid=") ? "(pid \($0.dropFirst(4)))" : $0 }.joined(separator: " ")
     }
 
-    /// Digits of an owner ID that `Redlock.breakLock(_:ownerID:ifHolder:)` accepts in its place.
+    /// The number of owner ID digits that are displayed. `Redlock.breakLock(_:ownerID:ifHolder:)` accepts a prefix of
+    /// this length.
     package static let shownDigits = Lease.idDigits
 }
 
@@ -246,7 +250,8 @@ extension LockStatus.Waiter: CustomStringConvertible {
 }
 
 extension LockStatus: CustomStringConvertible {
-    /// One line: `'invoice:42' is held by web-3 (pid 4711), owner 9f86d081884c, for another 7.2 s, on 4 of 5 nodes`.
+    /// A one-line summary:
+    /// `'invoice:42' is held by web-3 (pid 4711), owner 9f86d081884c, for another 7.2 s, on 4 of 5 nodes`.
     public var description: String {
         let someNodes = "\(keys) of \(nodes.count) nodes"
         let time = remaining.map { "for another \(Self.seconds($0))" }
@@ -280,7 +285,7 @@ extension LockStatus: CustomStringConvertible {
         }
     }
 
-    /// Tenths of a second, rounded up.
+    /// Formats a duration in seconds with one decimal, rounded up: `7.2 s`.
     package static func seconds(_ time: Duration) -> String {
         let tenths = Int((time / .milliseconds(100)).rounded(.up))
         return "\(tenths / 10).\(tenths % 10) s"
@@ -288,7 +293,7 @@ extension LockStatus: CustomStringConvertible {
 }
 
 extension [LockStatus.Owner] {
-    /// The first few, and how many more there are.
+    /// Lists the first three owners, followed by "and N more" if there are others.
     package func listed(of total: Int? = nil, _ text: (Element) -> String) -> String {
         let shown = Swift.min(3, count)
         let omitted = (total ?? count) - shown

@@ -3,19 +3,19 @@ package import RedlockCore
 package import RedlockIO
 package import RedlockRedis
 
-/// Reads and replaces the ``DataLossMarker`` of one node of any store, for an operator. It blocks.
+/// Reads and replaces the ``DataLossMarker`` of one node of any store, for operator commands. All calls block.
 package final class MarkerEditor {
     struct Failure: Error, CustomStringConvertible {
         let description: String
     }
 
-    /// How long a node may take for each step.
+    /// The timeout for each step: connecting, and writing the marker.
     private static let timeout = Nanoseconds.seconds(10)
 
     package let serverInfo: ServerInfo
     private let transport: BlockingTransport
 
-    /// Connects, and reads the record.
+    /// Connects to the node and reads its marker.
     package init(_ address: NodeAddress, keys: KeySpace, for purpose: RedisTransport.Purpose) throws {
         let transport = try BlockingTransport {
             TransportFactory.make(to: [address], loop: $0, identity: .anonymous, keys: keys, for: purpose)
@@ -39,7 +39,7 @@ package final class MarkerEditor {
 
     deinit { transport.end() }
 
-    /// An editor for each record of the node. On a cluster, every partition has one.
+    /// Returns one editor for each marker of the node. A cluster has one marker per partition.
     package static func all(of address: NodeAddress, keySpaces: [KeySpace], for purpose: RedisTransport.Purpose) throws
         -> [MarkerEditor]
     {
@@ -50,7 +50,8 @@ package final class MarkerEditor {
         return [first] + (try keySpaces.dropFirst().map { try MarkerEditor(address, keys: $0, for: purpose) })
     }
 
-    /// Stores a record without a quarantine, unless a client has changed the old one meanwhile.
+    /// Stores a marker that declares the node empty, so that clients skip the quarantine. Throws if a client has
+    /// changed the marker since it was read.
     package func declareEmpty() throws {
         let marker = DataLossMarker(
             incarnation: serverInfo.incarnation, id: .random(in: 0 ... .max), cause: .declaredEmpty)

@@ -3,8 +3,10 @@ internal import RedlockCore
 internal import RedlockJobs
 
 extension Redlock {
-    /// Copies a record of a job to the nodes that lack it. Returns whether a quorum of each list has it now. With one
-    /// list, every node must have it, because it is not known which one is new.
+    /// Copies a job's record to the nodes that lack it, and returns whether enough nodes now have the record.
+    ///
+    /// With an old and a new node list, a quorum of each list is enough. With only one list, all nodes must have the
+    /// record, because the client cannot tell which node is new.
     package func carryOver(record name: [UInt8], of job: [UInt8]) async -> Bool {
         let lock = configuration.keyPrefixBytes + job
         let reading = await readRecord(under: configuration.keyPrefixBytes + name, of: lock)
@@ -14,10 +16,10 @@ extension Redlock {
         return lists.isEmpty ? storing.count == nodes.count : majority.isMet(by: storing)
     }
 
-    /// Copies the minimum holds and long locks of resources to the nodes that lack them.
+    /// Copies the minimum holds and long-lived locks of these resources to the nodes that lack them.
     ///
-    /// - Parameter resources: At most ``resourcesPerStatus``.
-    /// - Returns: The state of each resource before and after.
+    /// - Parameter resources: At most ``resourcesPerStatus`` resources.
+    /// - Returns: The state of each resource before and after the copy.
     package func carryOver(_ resources: [Resource], recovery: Duration) async throws(RedlockError) -> [(
         before: CarryOver, after: CarryOver
     )] {

@@ -3,29 +3,31 @@ internal import RedlockCore
 internal import RedlockPlatform
 
 extension Redlock {
-    /// Most resources that one call of ``statuses(of:)`` takes.
+    /// The maximum number of resources in one call of ``statuses(of:endingAtQuorum:)``.
     package static let resourcesPerStatus = 1_000
 
-    /// Asks all nodes who holds a lock. The call changes no lock and needs read permission. On Redis that includes `INFO`, unless the
-    /// quarantine is off.
+    /// Asks all nodes who holds a lock. The call changes no lock and needs read permission. On Redis that includes
+    /// `INFO`, unless the quarantine is off.
     ///
-    /// Once connected, the call takes one round trip to the slowest node, up to the node timeout. A node that does not answer is reported as a ``LockStatus/Node``
-    /// with a failure.
+    /// Once connected, the call takes one round trip to the slowest node, up to the node timeout. A node that does not
+    /// answer is reported as a ``LockStatus/Node`` with a failure.
     ///
     /// ```swift
     /// print(try await redlock.status(of: "invoice:42"))
     /// // 'invoice:42' is held by web-3 (pid 4711), owner 9f86d081884c, for another 7.2 s, on 5 of 5 nodes
     /// ```
     ///
-    /// - Throws: `RedlockError` with the code `invalidArgument` if the name is empty, too long or reserved, or if several names are given.
+    /// - Throws: `RedlockError` with the code `invalidArgument` if the name is empty, too long or reserved, or if
+    ///   several names are given.
     public func status(of resource: some ResourceConvertible) async throws(RedlockError) -> LockStatus {
         try await statuses(of: [resource.lockResource])[0]
     }
 
     /// Asks all nodes who holds each of these locks, in one round trip.
     ///
-    /// - Parameter resources: At most 1,000.
-    /// - Throws: `RedlockError` with the code `invalidArgument` if there are more, or if a name is empty or too long.
+    /// - Parameter resources: At most 1,000 resources.
+    /// - Throws: `RedlockError` with the code `invalidArgument` if there are too many resources, or if a name is empty
+    ///   or too long.
     package func statuses(of resources: [Resource], endingAtQuorum: Bool = false) async throws(RedlockError)
         -> [LockStatus]
     {
@@ -41,17 +43,18 @@ extension Redlock {
     }
 }
 
-// MARK: - Taking a lock away
+// MARK: - Breaking a lock
 
 extension Redlock {
-    /// How many digits of an owner ID ``breakLock(_:ownerID:ifHolder:)`` takes.
+    /// The number of owner ID digits that ``breakLock(_:ownerID:ifHolder:)`` accepts.
     private static let ownerIDDigits = 8...40
 
     /// Forcibly releases another holder's lock. Intended for operators, when the holder cannot be stopped.
     ///
-    /// The key is deleted only on nodes where it still has this owner ID, so a later holder is never affected.
-    /// Waiting clients are woken. **The holder notices only at its next renewal**, up to 5 s later, and may overlap with the next
-    /// holder until then. Without automatic renewal, the holder notices only when it extends or releases the lease.
+    /// The key is deleted only on nodes where it still has this owner ID, so a later holder is never affected. Waiting
+    /// clients are woken. **The holder notices only at its next renewal**, up to 5 s later, and may overlap with the
+    /// next holder until then. Without automatic renewal, the holder notices only when it extends or releases the
+    /// lease.
     ///
     /// This method can also remove one reader or permit holder, or end a minimum hold.
     ///
@@ -59,10 +62,11 @@ extension Redlock {
     ///   - resource: The name of the lock, or several that are locked together.
     ///   - digits: The owner ID of the lease, as reported by ``status(of:)``, or at least its first 8 digits.
     ///   - holder: If given, the lock is broken only if the holder's name contains this text. Must not be empty.
-    /// - Returns: How many nodes deleted the key; 0 if no node that answered has a key with this owner ID. Nodes that cannot be reached
-    ///   now delete it when this client next connects to them.
-    /// - Throws: `RedlockError` with the code `heldByAnother` if the holder's name does not match, or with `invalidArgument` if the
-    ///   resource, the owner ID or the holder is invalid, or if several owner IDs on the nodes begin with these digits.
+    /// - Returns: The number of nodes that deleted the key; 0 if no node that answered has a key with this owner ID.
+    ///   Nodes that cannot be reached now delete it when this client next connects to them.
+    /// - Throws: `RedlockError` with the code `heldByAnother` if the holder's name does not match, or with
+    ///   `invalidArgument` if the resource, the owner ID or the holder is invalid, or if several owner IDs on the nodes
+    ///   begin with these digits.
     public func breakLock(
         _ resource: some ResourceConvertible, ownerID digits: String, ifHolder holder: String? = nil
     ) async throws(RedlockError) -> Int {

@@ -2,11 +2,11 @@ internal import Redlock
 internal import RedlockCore
 
 extension Duration {
-    /// 50 years. The wall clock, the time that has passed, a node's lead and a key's TTL are added up as nanoseconds, and
-    /// their sum must fit into 64 bits.
+    /// The longest duration that in-memory nodes support: 50 years. The wall clock, the elapsed time, a node's clock
+    /// offset and a key's TTL are added up as nanoseconds, and the sum must fit into 64 bits.
     static let longestInMemory = Duration.seconds(50 * 365 * 86_400)
 
-    /// The nanoseconds, of ``longestInMemory`` at most in either direction.
+    /// The duration in nanoseconds, clamped to plus or minus ``longestInMemory``.
     var limitedNanoseconds: Int64 {
         Nanoseconds(min(max(self, .zero - .longestInMemory), .longestInMemory)).count
     }

@@ -18,8 +18,9 @@ internal import RedlockPlatform
 /// await redlock.shutdown()
 /// ```
 ///
-/// Several instances of `Redlock` on the same nodes are like several processes. The nodes are a collection: `nodes[0].stop()`.
-/// Functions take the names of locks as the first client does, without its key prefix. A duration of more than 50 years counts as 50 years.
+/// Several instances of `Redlock` on the same nodes are like several processes. The nodes are a collection:
+/// `nodes[0].stop()`. Pass resource names without a key prefix: the methods add the prefix of the first client.
+/// Durations are capped at 50 years.
 public final class InMemoryNodes: Sendable {
     struct Node: Sendable {
         var stored = StoredKeys()
@@ -29,9 +30,9 @@ public final class InMemoryNodes: Sendable {
         var isRunning = true
         var hangs = false
         var delay: Int64 = 0
-        /// How far the wall clock is ahead, in nanoseconds.
+        /// The offset by which this node's wall clock is ahead, in nanoseconds.
         var clockLead: Int64 = 0
-        /// Counts the starts of the server.
+        /// The number of times that the server has started.
         var run = 1
         var subscribers: [[UInt8]: [WeakTransport]] = [:]
     }
@@ -39,22 +40,23 @@ public final class InMemoryNodes: Sendable {
     struct State: Sendable {
         var nodes: [Node]
         var transports: [WeakTransport] = []
-        /// The key prefix of the first client; nil before there is one.
+        /// The key prefix of the first client; nil until a client is created.
         var keyPrefix: [UInt8]?
-        /// The labels of all clients so far, by the number that a key has as its connection. The first is nobody's.
+        /// The holder labels of all clients created so far. Each key identifies its client by an index into this array,
+        /// stored in `origin.connection`. Index 0 means no client.
         var labels = [""]
-        /// Counts what happens on the nodes.
+        /// Incremented whenever a node handles a request or a test changes a node.
         var changes: UInt64 = 0
         var waiters: [(condition: @Sendable (InMemoryNodes) -> Bool, continuation: CheckedContinuation<Void, Never>)] =
             []
     }
 
-    /// Links that may be gone: their Redlock was shut down.
+    /// A weak reference to a transport, which may be deallocated once its `Redlock` has shut down.
     struct WeakTransport: Sendable {
         weak var transport: InMemoryTransport?
     }
 
-    /// What a node stores under a key.
+    /// A lock's key as one node stores it.
     public struct Key: Hashable, Sendable {
         /// A random value that identifies the attempt that set the key.
         public let ownerID: String
@@ -66,20 +68,22 @@ public final class InMemoryNodes: Sendable {
     let time: TimeSource
     let keepsKeys: Bool
 
-    /// Creates running nodes with an uptime of one month.
+    /// Creates nodes that are running and initialized, so they grant locks immediately.
     ///
     /// - Parameters:
     ///   - count: 1 to 15.
     ///   - clock: The clock of the nodes and of every `Redlock` on them. Default: the machine's.
-    ///   - keepsKeys: Whether a node keeps its keys across a restart and grants locks immediately, as a database does. Default true. If
-    ///     false, the node loses its keys, as Redis may: holders reclaim their locks, and new locks wait for the quarantine.
+    ///   - keepsKeys: Whether a node keeps its keys across a restart and grants locks immediately, as a database does.
+    ///     Default true. If false, the node loses its keys, as Redis may: holders reclaim their locks, and new locks
+    ///     wait for the quarantine.
     public init(_ count: Int, clock: ManualClock? = nil, keepsKeys: Bool = true) {
         precondition((1...Limits.nodes).contains(count), "expected 1 to \(Limits.nodes) nodes, got \(count)")
         let time = clock.map { TimeSource.manual($0.time) } ?? .machine
         self.time = time
         self.keepsKeys = keepsKeys
         var node = Node()
-        // As after `redlock init`, so that a test need not wait for new nodes.
+        // Write the data-loss marker as `redlock init` does, so that a test need not wait for the quarantine of new
+        // nodes.
         node.stored.marker = DataLossMarker(incarnation: "\(node.run)", id: 1, cause: .declaredEmpty).description
         state = Locked(State(nodes: Array(repeating: node, count: count)))
     }
@@ -88,7 +92,7 @@ public final class InMemoryNodes: Sendable {
 // MARK: - Names
 
 extension InMemoryNodes {
-    /// Takes the key prefix of the first client, and adds it to the keys that a test has set before.
+    /// Stores the key prefix of the first client, and prepends it to the keys that the test has already set.
     func adopt(keyPrefix: [UInt8]) {
         state.withLock { state in
             guard state.keyPrefix == nil else { return }
@@ -110,7 +114,7 @@ extension InMemoryNodes {
 // MARK: - Inspecting
 
 extension InMemoryNodes {
-    /// What each node stores under the key of a lock; nil where the key is missing.
+    /// Returns the lock's key on each node, with nil for a node that does not have the key.
     public func keys(of key: some Redlock.ResourceConvertible) -> [Key?] {
         let key = ResourceKey(bytes: self.key(of: key))
         let now = self.now
@@ -128,7 +132,7 @@ extension InMemoryNodes {
         holder(of: key) != nil
     }
 
-    /// The owner ID that a quorum of the nodes has under the key; nil if none has.
+    /// Returns the owner ID that a quorum of the nodes stores in the key, or nil if no owner has a quorum.
     public func holder(of key: some Redlock.ResourceConvertible) -> String? {
         var votes: [String: Int] = [:]
         for case let found? in keys(of: key) { votes[found.ownerID, default: 0] += 1 }
@@ -138,8 +142,8 @@ extension InMemoryNodes {
     /// Whether any node has the key.
     public func hasKey(_ key: some Redlock.ResourceConvertible) -> Bool { keys(of: key).contains { $0 != nil } }
 
-    /// How many instances of `Redlock` are subscribed to the key on at least one node: their callers wait for its release.
-    /// To test the order of waiters, use ``queueLength(of:)``.
+    /// Returns the number of `Redlock` instances that are subscribed to the key on at least one node, because their
+    /// callers are waiting for a release. To test the order of waiters, use ``queueLength(of:)``.
     public func waiters(for key: some Redlock.ResourceConvertible) -> Int {
         let channel = Channel.name(of: self.key(of: key))
         return state.withLock { state in
@@ -151,18 +155,23 @@ extension InMemoryNodes {
         }
     }
 
-    /// The number of requests that are in the key's wait queue on every working node. Each `Redlock` instance queues
-    /// only its first request there, and none while it holds the lock exclusively; its other tasks queue in the
-    /// process. The order of requests made at the same ``ManualClock`` instant is unspecified.
+    /// Returns the number of requests in the key's wait queue. If the working nodes differ, returns the smallest
+    /// number.
+    ///
+    /// Each `Redlock` instance queues at most one request on the nodes, and none while it holds the lock exclusively.
+    /// Its other requests wait inside the process and are not counted.
+    ///
+    /// Requests that are made at the same ``ManualClock`` instant are queued in an unspecified order.
     public func queueLength(of key: some Redlock.ResourceConvertible) -> Int {
         let refusing = state.withLock { $0.nodes.map { !$0.stored.errors.isEmpty } }
         return indices.filter { self[$0].answers && !refusing[$0] }.map { self[$0].queueLength(of: key.lockResource) }
             .min() ?? 0
     }
 
-    /// Waits until a condition on the nodes holds. It is checked now, and after everything that happens on a node.
+    /// Waits until a condition on the nodes is true. The condition is checked immediately, and again after every event
+    /// on a node.
     ///
-    /// - Parameter condition: Must be quick. It may read the nodes, and must not change them.
+    /// - Parameter condition: A closure that returns quickly. The closure may read the nodes, but must not change them.
     public func wait(until condition: @escaping @Sendable (InMemoryNodes) -> Bool) async {
         await withCheckedContinuation { continuation in
             state.withLock { $0.waiters.append((condition, continuation)) }
@@ -170,7 +179,8 @@ extension InMemoryNodes {
         }
     }
 
-    /// Resumes callers of ``wait(until:)`` whose condition holds. Not under the lock: conditions read the nodes.
+    /// Resumes the callers of ``wait(until:)`` whose condition is true. Do not call this while holding the `state`
+    /// lock, because the conditions read the nodes.
     func checkWaiters() {
         var isDone = false
         while !isDone {
@@ -186,7 +196,7 @@ extension InMemoryNodes {
             }
             isDone = state.withLock { state in
                 state.waiters += waiters
-                // If a node changed before the waiters were registered, check their conditions again.
+                // If a node changed while the conditions were being checked, the results may be stale, so check again.
                 return state.changes == changes
             }
         }
@@ -196,7 +206,7 @@ extension InMemoryNodes {
 // MARK: - Changing keys
 
 extension InMemoryNodes {
-    /// Deletes a key on all nodes, as somebody with `redis-cli` might. The holder learns of it with its next renewal.
+    /// Deletes a key on all nodes, as an operator might with `redis-cli`. The holder notices at its next renewal.
     public func deleteKey(_ key: some Redlock.ResourceConvertible) {
         let key = self.key(of: key)
         change { state, _ in
@@ -271,19 +281,19 @@ extension InMemoryNode {
     /// Whether the server would answer now.
     package var answers: Bool { read { $0.isRunning && !$0.hangs } }
 
-    /// The number of locks that are there.
+    /// The number of keys on this node that are held and have not expired.
     package var keyCount: Int {
         let now = nodes.now
         return read { node in node.resources.values.count { node.live($0, at: now) != nil } }
     }
 
-    /// The number of links that are subscribed to the channel of a key.
+    /// Returns the number of transports that are subscribed to the key's channel.
     package func subscribers(to key: Resource) -> Int {
         let channel = Channel.name(of: nodes.key(of: key))
         return read { $0.subscribers[channel]?.count { $0.transport != nil } ?? 0 }
     }
 
-    /// The number of requests in the wait queue of a key. Entries that have ended do not count, although the node may still store them.
+    /// Returns the number of requests in the key's wait queue, excluding expired entries that the node still stores.
     package func queueLength(of key: Resource) -> Int {
         let now = nodes.now
         let key = ResourceKey(bytes: nodes.key(of: key))
@@ -315,11 +325,11 @@ extension InMemoryNode {
 // MARK: - Nodes
 
 extension InMemoryNodes: RandomAccessCollection {
-    /// Zero.
+    /// The index of the first node, which is always zero.
     public var startIndex: Int { 0 }
     /// The number of nodes.
     public var endIndex: Int { state.withLock { $0.nodes.count } }
-    /// A node, counted from zero.
+    /// Accesses the node at a zero-based index.
     public subscript(index: Int) -> InMemoryNode { InMemoryNode(nodes: self, index: index) }
 }
 
@@ -331,7 +341,7 @@ public struct InMemoryNode: Sendable {
     /// The node's name in errors, votes and events.
     public var name: String { "memory-\(index + 1)" }
 
-    /// Kills the server. Connections end, and new ones are refused until ``start()``.
+    /// Kills the server. Open connections are closed, and new connections are refused until ``start()``.
     public func stop() {
         nodes.change(index) { node, _ in node.isRunning = false }
     }
@@ -363,7 +373,8 @@ public struct InMemoryNode: Sendable {
         nodes.change(index) { node, _ in node.forgetAll() }
     }
 
-    /// Makes the server answer commands with this error until ``accept()``. As in Redis, `"OOM …"` fails only those that need memory.
+    /// Makes the server answer commands with this error until ``accept()``. As in Redis, `"OOM …"` fails only the
+    /// commands that need memory.
     public func refuse(with error: String) {
         nodes.change(index) { node, _ in node.stored.errors = [error] }
     }
@@ -378,7 +389,8 @@ public struct InMemoryNode: Sendable {
         nodes.change(index) { node, _ in node.delay = time.limitedNanoseconds }
     }
 
-    /// Sets the server's wall clock forward, or back by a negative time. Keys expire by that clock.
+    /// Moves the server's wall clock forward by `time`, or back if `time` is negative. Keys expire according to that
+    /// clock.
     public func setClock(ahead time: Duration) {
         nodes.change(index) { node, _ in
             node.clockLead = Duration.nanoseconds(node.clockLead + time.limitedNanoseconds).limitedNanoseconds
@@ -387,7 +399,7 @@ public struct InMemoryNode: Sendable {
 }
 
 extension InMemoryNodes {
-    /// One moment: nanoseconds of the time source, and of the wall clock since 1970.
+    /// A reading of two clocks, in nanoseconds: the time source, and the wall clock (since 1970).
     struct Moment: Sendable {
         let time: Int64
         let wall: Int64
@@ -399,7 +411,7 @@ extension InMemoryNodes {
         change { state, now in body(&state.nodes[index], now) }
     }
 
-    /// Changes the nodes, and notifies all links.
+    /// Changes the nodes, and notifies all transports.
     private func change(_ body: (inout State, Moment) -> Void) {
         let transports = state.withLock { state in
             body(&state, now)
@@ -445,8 +457,9 @@ extension InMemoryNodes.Node {
     ///
     /// - Parameters:
     ///   - key: The command's key, hashed once for all nodes.
-    ///   - client: The number of the client's label.
-    ///   - publish: Gets each message with the name that it is about, if the node has subscribers.
+    ///   - client: The index of the client's label.
+    ///   - publish: Called with each published message and its resource's key. May be skipped if the node has no
+    ///     subscribers.
     mutating func execute(
         _ command: Command, on key: ResourceKey, at now: InMemoryNodes.Moment, client: UInt32 = 0,
         publish: (Channel.Message, [UInt8]) -> Void = { _, _ in }
@@ -475,7 +488,7 @@ extension InMemoryNodes.Node {
         return answer
     }
 
-    /// The client that set a key, by the number of its label; zero if there is no key.
+    /// Returns the label index of the client that set the key, or zero if the key does not exist.
     func client(of key: ResourceKey) -> Int {
         resources[key].flatMap { stored.keys[$0] }.map { Int($0.origin.connection) } ?? 0
     }

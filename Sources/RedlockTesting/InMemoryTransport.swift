@@ -4,7 +4,8 @@ internal import RedlockIO
 internal import RedlockNodeModel
 internal import RedlockPlatform
 
-/// The links of one `Redlock` to nodes in memory. Used only on its event loop, except for ``nodesChanged()``.
+/// The transport between one `Redlock` and in-memory nodes. Used only on the client's event loop, except for
+/// ``nodesChanged()``.
 final class InMemoryTransport: Transport, @unchecked Sendable {
     fileprivate enum Request {
         case shakeHands
@@ -14,11 +15,12 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
 
     fileprivate struct Connection {
         var handler: (ConnectionEvent) -> Void
-        /// The server that it was opened to.
+        /// The server's start count when this connection was opened. A different count means that the server has
+        /// restarted.
         let run: Int
         var isOpen = false
         var selectedAs: ConnectionID?
-        /// Requests without an answer, oldest first, and when each is due.
+        /// The pending requests, oldest first, each with the time at which its reply is due.
         var requests: [(request: Request, due: Int64)] = []
     }
 
@@ -30,11 +32,11 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
 
     private let shared: InMemoryNodes
     private let loop: EventLoop
-    /// The number of this client's label.
+    /// The index of this client's label in `InMemoryNodes.State.labels`.
     private let client: UInt32
-    /// For each node.
+    /// The connections to each node, by node index.
     private var connections: [[Kind: Connection]]
-    /// Whether a request waits for its time.
+    /// Whether any request may be waiting for a simulated delay to pass.
     private var isAnyDelayed = false
     /// Nodes with requests that ``flush()`` has not served yet.
     private var touched = NodeSet()
@@ -50,7 +52,7 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
         }
     }
 
-    /// Serves all links again, because a node has changed. Any thread may call it.
+    /// Processes all connections again, because a node has changed. Safe to call from any thread.
     func nodesChanged() {
         loop.perform { [weak self] in
             guard let self else { return }
@@ -115,7 +117,8 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
         while !touched.isEmpty {
             let nodes = touched
             touched = NodeSet()
-            // All nodes execute at once, and before any answers. So a test that has its lease finds the key on each of them.
+            // Execute the commands on all nodes before delivering any reply. Otherwise a test could get its lease from
+            // a quorum, and then find the key missing on the other nodes.
             let results = shared.state.withLock { state in
                 nodes.map { execute($0, kind: .commands, state: &state) }
             }
@@ -128,7 +131,7 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
 
     var deadline: Int64? {
         guard isAnyDelayed else { return nil }
-        // A node that hangs is not waited for: `nodesChanged()` is called when it resumes.
+        // A hung node needs no timer, because `nodesChanged()` is called when the node resumes.
         let hanging = shared.state.withLock { $0.nodes.map(\.hangs) }
         let waiting = connections.indices.filter { !hanging[$0] }
             .flatMap { connections[$0].values }
@@ -148,7 +151,8 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
     // MARK: Serving
 
     private func serve(_ node: Int) {
-        // The commands come first, so that a dial does not replace a connection that was about to answer.
+        // Deliver the replies on the command connection first. Serving a new connection may complete its handshake and
+        // replace the command connection, whose replies would then be lost.
         serve(node, kind: .commands)
         serveOthers(node)
     }
@@ -162,7 +166,7 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
         deliver(shared.state.withLock { execute(node, kind: kind, state: &$0) }, node: node, kind: kind)
     }
 
-    /// What a node has to say on one link.
+    /// The events that a node has produced on one connection, to be delivered to the client.
     private struct Output {
         var isOver = false
         var handshake: Handshake?
@@ -172,15 +176,16 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
         var hasWaiters = false
     }
 
-    /// Has the node execute what is due; nil if there is no link.
+    /// Executes the requests that are due on one connection. Returns nil if the connection does not exist.
     private func execute(_ node: Int, kind: Kind, state: inout InMemoryNodes.State) -> Output? {
         guard connections[node][kind] != nil else { return nil }
         var output = Output(hasWaiters: !state.waiters.isEmpty)
         output.isOver = !state.nodes[node].isRunning || state.nodes[node].run != connections[node][kind]!.run
         guard !output.isOver, !state.nodes[node].hangs else { return output }
-        // The time is read under the lock. An earlier reading would look like a clock that was set back, which ends queue entries.
+        // Read the time while holding the state lock. A time read earlier could be older than one that the node has
+        // already seen. The node would conclude that its clock was set back, and invalidate wait queue entries.
         let now = shared.now
-        // The requests are moved out of the link and back, so that the array is not copied.
+        // Move the requests out of the connection and back afterwards, so that the array is not copied.
         var requests: [(request: Request, due: Int64)] = []
         swap(&requests, &connections[node][kind]!.requests)
         var answered = 0
@@ -248,7 +253,7 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
         connection.handler(.closed(reason: "the node closed the connection", kind: .unreachable))
     }
 
-    /// Delivers a published message. Any thread may call it.
+    /// Delivers a published message. Safe to call from any thread.
     private func deliver(_ push: Push, from node: Int) {
         loop.perform { [weak self] in
             guard let self, let connection = self.connections[node][.subscriptions], connection.isOpen else { return }
@@ -266,14 +271,15 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
 }
 
 extension InMemoryNodes.State {
-    /// A number for the label, by which keys remember it. Clients with the same label share it.
+    /// Returns the index of a client label, and registers the label if it is new. Keys store this index. Clients with
+    /// the same label share one index.
     mutating func number(of label: String) -> UInt32 {
         if let index = labels.firstIndex(of: label) { return UInt32(index) }
         labels.append(label)
         return UInt32(labels.count - 1)
     }
 
-    /// The value of a key as a server stores it: the owner ID and the label.
+    /// Adds the holder's label to a key report, because a real server stores the label with the owner ID.
     func labelled(_ answer: Answer, key: ResourceKey, node: Int) -> Answer {
         guard case .key(var report) = answer else { return answer }
         let label = labels[nodes[node].client(of: key)]
@@ -289,7 +295,7 @@ extension InMemoryNodes.State {
 }
 
 extension InMemoryNodes.Node {
-    /// Adds or removes a subscriber. Links that are gone are removed too.
+    /// Adds or removes a subscriber. Also removes transports that have been deallocated.
     mutating func subscribe(_ isWanted: Bool, transport: InMemoryTransport, to channel: [UInt8]) {
         subscribers[channel]?.removeAll { $0.transport == nil || $0.transport === transport }
         if isWanted { subscribers[channel, default: []].append(InMemoryNodes.WeakTransport(transport: transport)) }
@@ -299,10 +305,11 @@ extension InMemoryNodes.Node {
 
 extension Redlock {
     /// Creates a client of in-memory nodes, for tests. The client runs the production code and uses the nodes' clock.
-    /// It is connected when the initializer returns, unless the nodes are down or slow. It writes nothing to standard error.
+    /// The client is connected when the initializer returns, unless the nodes are down or slow. Nothing is written to
+    /// standard error.
     ///
-    /// - Throws: `RedlockError` with the code `invalidArgument` for a setting out of its range, or with `system` if the process
-    ///   may not open another file descriptor: the event loop needs three.
+    /// - Throws: `RedlockError` with the code `invalidArgument` if a setting is out of range, or with `system` if the
+    ///   process has run out of file descriptors. The event loop needs three.
     public convenience init(
         nodes: InMemoryNodes, configuration: Configuration = Configuration()
     ) throws(RedlockError) {
@@ -314,7 +321,7 @@ extension Redlock {
             InMemoryTransport(to: nodes, loop: loop, label: configuration.holder.identity.label)
         }
         nodes.adopt(keyPrefix: configuration.keyPrefixBytes)
-        // Otherwise a test that stops a node in its next line would race with the first connection.
+        // Wait for the initial connections. Otherwise a test that stops a node in its next line would race with them.
         waitForEventLoops()
     }
 

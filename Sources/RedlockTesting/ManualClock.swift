@@ -16,7 +16,7 @@ package import RedlockIO
 /// Leases and events use this clock, including `Lease.remaining` and `Lease.isValid`. `Task.sleep` does not.
 public final class ManualClock: Sendable {
     package let time = ManualTime()
-    /// The reading of `time` at which the clock stops, in nanoseconds.
+    /// The maximum value of `time`, in nanoseconds. The clock cannot be advanced further.
     private let end: Int64
 
     /// Creates a clock that does not move until it is advanced. For schedules, it shows Tuesday, 2023-11-14, 22:30 UTC.
@@ -30,7 +30,8 @@ public final class ManualClock: Sendable {
     /// An active `runOnSchedule` call performs every run and retry that becomes due. The clock waits for each body to
     /// finish, but for at most one second of real time, so that a body can also wait for the test.
     ///
-    /// - Parameter duration: Zero or more. Zero processes everything that is due now. The clock stops after 50 years.
+    /// - Parameter duration: The time to advance by, which must not be negative. Zero processes everything that is due
+    ///   now. The clock stops after 50 years.
     public func advance(by duration: Duration) async {
         precondition(duration >= .zero, "cannot advance by a negative duration: \(duration)")
         await time.advance(by: min(duration.limitedNanoseconds, max(end - time.nanoseconds, 0)))

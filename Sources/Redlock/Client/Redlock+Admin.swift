@@ -1,13 +1,15 @@
 package import RedlockCore
 
-// What the module RedlockAdmin needs of a client: to read keys, and to send commands that belong to no lock request.
+// The client functions that the RedlockAdmin module needs: reading keys, and sending commands outside of a lock
+// session.
 
 extension Redlock {
-    /// What each node says about each key, or why it says nothing. It also waits for connections that are being made.
+    /// Reads the keys on all nodes, and also waits for nodes that are still connecting. The result is indexed by key
+    /// and then by node: each element is that node's report or error.
     package func readKeys(at keys: [[UInt8]], endingAtQuorum: Bool = false) async -> [[Result<KeyReport, Vote.Failure>]]
     {
         let groups = Dictionary(grouping: keys.indices) { partition(of: keys[$0]) }
-        // All partitions are asked before the first answer is awaited.
+        // Send the requests to all partitions before awaiting any reply.
         let adminRequests = groups.map { partition, indices in
             let promise = ReplyPromise<[AdminRequest.Answers]>()
             var request = AdminRequest.read(indices.map { keys[$0] })
@@ -26,7 +28,8 @@ extension Redlock {
         return reports
     }
 
-    /// Sends commands for one name each to all nodes. Returns the nodes that granted one.
+    /// Sends the commands to all nodes. Each command must have a single key. Returns the nodes that granted at least
+    /// one command.
     package func send(_ commands: [Command]) async -> NodeSet {
         var granting = NodeSet()
         for (partition, commands) in Dictionary(grouping: commands, by: { partition(of: $0.key) }) {
@@ -53,7 +56,8 @@ extension Driver {
 }
 
 extension AdminRequest.Answers {
-    /// What the node says about one of the keys that it was asked for. Time has passed since it said it.
+    /// Returns the node's report on the key at `index` in the request. The key's remaining TTL is reduced by the time
+    /// since the reply.
     fileprivate func report(onKey index: Int, at now: Instant) -> Result<KeyReport, Vote.Failure> {
         if let failure { return .failure(failure) }
         switch all.dropFirst(index).first {

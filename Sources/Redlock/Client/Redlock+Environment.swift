@@ -8,14 +8,15 @@ extension Redlock {
     /// let redlock = try Redlock.fromEnvironment { $0.maximumHold = .seconds(3_600) }
     /// ```
     ///
-    /// Each variable is taken from the environment, or else from /etc/redlock.conf or the file that `REDLOCK_CONFIG` names.
-    /// `REDLOCK_NODES` is required, in the syntax of ``nodes(inList:named:)``. The others are `REDLOCK_KEY_PREFIX`, `REDLOCK_PARTITIONS`,
-    /// `REDLOCK_TTL`, `REDLOCK_QUARANTINE`, `REDLOCK_NODE_TIMEOUT`, `REDLOCK_CONNECT_TIMEOUT`, `REDLOCK_TLS_CA`, `REDLOCK_TLS_CERT` and
-    /// `REDLOCK_TLS_KEY`. A time is a number of seconds, or has a unit: `500ms`, `1.5m`.
+    /// Each variable is taken from the environment, or else from /etc/redlock.conf or the file that `REDLOCK_CONFIG`
+    /// names. `REDLOCK_NODES` is required, in the syntax of ``nodes(inList:named:)``. The others are
+    /// `REDLOCK_KEY_PREFIX`, `REDLOCK_PARTITIONS`, `REDLOCK_TTL`, `REDLOCK_QUARANTINE`, `REDLOCK_NODE_TIMEOUT`,
+    /// `REDLOCK_CONNECT_TIMEOUT`, `REDLOCK_TLS_CA`, `REDLOCK_TLS_CERT` and `REDLOCK_TLS_KEY`. A time is a number of
+    /// seconds, or has a unit: `500ms`, `1.5m`.
     ///
     /// - Parameter adjust: Changes the configuration after the variables have been applied.
-    /// - Throws: ``RedlockError`` with the code `invalidArgument` if there are no nodes, a value is wrong, or the file cannot be read; or
-    ///   with the code `system`, like the initializer.
+    /// - Throws: ``RedlockError`` with the code `invalidArgument` if there are no nodes, a value is wrong, or the file
+    ///   cannot be read; or with the code `system`, like the initializer.
     public static func fromEnvironment(_ adjust: (inout Configuration) -> Void = { _ in }) throws(RedlockError)
         -> Redlock
     {
@@ -46,7 +47,7 @@ extension Redlock {
     }
 }
 
-/// A setting that the command and the library read by the same code.
+/// A setting that the `redlock` command and the library parse with the same code.
 package enum SharedSetting: String, CaseIterable {
     case nodes
     case keyPrefix = "key-prefix"
@@ -59,12 +60,13 @@ package enum SharedSetting: String, CaseIterable {
     case tlsCertificate = "tls-cert"
     case tlsKey = "tls-key"
 
-    /// `REDLOCK_KEY_PREFIX` for the option `--key-prefix`.
+    /// The name of the environment variable, such as `REDLOCK_KEY_PREFIX` for the option `--key-prefix`.
     package var variable: String { "REDLOCK_" + rawValue.uppercased().split(separator: "-").joined(separator: "_") }
 }
 
 extension Redlock.Configuration {
-    /// Takes the settings that are given, apart from the nodes. The others stay as they are.
+    /// Applies the settings that `given` returns, except the node list. A setting for which `given` returns nil keeps
+    /// its current value, except that a TLS file is reset to nil.
     package mutating func apply(_ given: (SharedSetting) -> SettingText?) throws(SettingError) {
         keyPrefixBytes = given(.keyPrefix)?.bytes ?? keyPrefixBytes
         partitions = try given(.partitions)?.number(in: Partition.counts) ?? partitions

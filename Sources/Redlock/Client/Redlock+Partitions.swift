@@ -1,10 +1,11 @@
 internal import RedlockCore
 internal import RedlockRedis
 
-// Each partition has a driver of its own, with its own engine and connections. They share nothing but the observers.
+// Each partition has its own driver, engine and connections. The partitions share only the observers.
 
 extension Redlock {
-    /// The driver for what concerns no lock: the clock, pauses and observers.
+    /// The driver of the first partition. Used for everything that does not belong to a specific lock: the clock,
+    /// sleeps and observers.
     var driver: Driver { drivers[0] }
 
     func partition(of key: [UInt8]) -> Int {
@@ -13,11 +14,15 @@ extension Redlock {
 
     func driver(for key: [UInt8]) -> Driver { drivers[partition(of: key)] }
 
-    /// - Throws: ``RedlockError`` with the code `invalidArgument` if several resources are not in one partition.
+    /// Returns the driver of the partition that has the request's keys.
+    ///
+    /// - Throws: ``RedlockError`` with the code `invalidArgument` if the client has partitions, and the request has
+    ///   several resources without a common hash tag.
     func driver(for request: borrowing AcquireRequest, of resource: Resource) throws(RedlockError) -> Driver {
         guard drivers.count > 1, resource.isSeveral else { return driver(for: request.key) }
         let keys = NameList.names(in: request.key)
-        // Names that share a partition by chance would work in a trial, and fail in production.
+        // Require a common hash tag, even if the keys are in the same partition by chance. Otherwise the same code
+        // could pass a test with one set of keys, and fail in production with another.
         guard let tag = HashSlot.tag(of: keys[0]), keys.allSatisfy({ HashSlot.tag(of: $0) == tag }) else {
             throw RedlockError(
                 .invalidArgument,

@@ -18,7 +18,7 @@ extension Redlock {
     ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The code that uses the client.
     /// - Returns: The value that `body` returned.
-    /// - Throws: The error that `body` threw, or what ``init(nodes:configuration:)-([String],_)`` throws.
+    /// - Throws: The error that `body` threw, or an error from ``init(nodes:configuration:)-([String],_)``.
     public static func withClient<Value>(
         nodes: [String], configuration: Configuration = Configuration(), isolation: isolated (any Actor)? = #isolation,
         _ body: (Redlock) async throws -> Value
@@ -26,7 +26,7 @@ extension Redlock {
         try await withClient(nodes: NodeList(nodes), configuration: configuration, isolation: isolation, body)
     }
 
-    /// Runs `body` with a client created from a ``NodeList``. It is otherwise like the function that takes URLs.
+    /// Runs `body` with a client created from a ``NodeList``. Otherwise the same as the function that takes URLs.
     ///
     /// - Throws: The error that `body` threw, or ``RedlockError`` with the code `invalidArgument` or `system`.
     public static func withClient<Value>(
@@ -37,15 +37,17 @@ extension Redlock {
         return try await redlock.shuttingDown { try await body(redlock) }
     }
 
-    /// Waits until `signal` returns or the task is cancelled, and then shuts down. Calling this method is optional.
+    /// Waits until `signal` returns or the task is cancelled, and then shuts the client down. The client also works
+    /// without a call to this method.
     ///
-    /// With swift-service-lifecycle, conform to `Service` with a `run()` method that passes `gracefulShutdown`.
+    /// To use the client with swift-service-lifecycle, conform it to `Service`. In the `run()` method, call this method
+    /// with `gracefulShutdown` as the signal.
     public func run(until signal: () async throws -> Void) async {
         try? await signal()
         await shutdown()
     }
 
-    /// Runs the body, and shuts down after it, so that releases reach the nodes before the program ends.
+    /// Runs `body` and then shuts the client down, so that releases reach the nodes before the program exits.
     package func shuttingDown<Value>(after body: () async throws -> Value) async throws -> Value {
         let outcome: Result<Value, any Error>
         do { outcome = .success(try await body()) } catch { outcome = .failure(error) }

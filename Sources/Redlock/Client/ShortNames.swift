@@ -1,5 +1,6 @@
-// The public types are nested in `Redlock`, so that their names cannot collide with those of other packages. A user could not resolve
-// a collision with the module's name, because the class hides it. Within this package, the short names are unambiguous.
+// Short aliases for use inside this package. The public types are nested in the class `Redlock`, so that their names
+// cannot collide with types of other packages. A user could not resolve such a collision with the module name, because
+// the class has the same name and shadows the module.
 
 package typealias FencedLease = Redlock.FencedLease
 package typealias JobPolicy = Redlock.JobPolicy

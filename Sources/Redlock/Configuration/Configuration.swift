@@ -3,72 +3,92 @@ package import RedlockIO
 internal import RedlockRedis
 
 extension Redlock {
-    /// The settings of a ``Redlock``. The defaults suit nodes up to 150 ms away, and work that takes seconds.
+    /// The settings of a ``Redlock``. The defaults suit nodes that are up to 150 ms away, and critical sections that
+    /// take seconds.
     public struct Configuration: Sendable {
-        /// How long a lock outlives a client that dies, unless a call passes its own `ttl`. Default 30 s; 10 ms (on etcd 5 s) to 24 hours.
+        /// The time after which a lock expires if its holder dies, unless a call passes its own `ttl`. Default 30 s;
+        /// 10 ms (on etcd 5 s) to 24 hours.
         ///
-        /// A holder survives an outage of the nodes of nine tenths of the TTL, minus 6 s. Long work needs no long TTL, because the lock is renewed.
+        /// A holder survives an outage of the nodes that lasts up to 0.9 × TTL - 6 s. Long work does not need a long
+        /// TTL, because the lock is renewed.
         public var ttl = Duration(Settings.defaultTTL)
 
-        /// How long a node grants no new locks after a possible data loss. Default: 3 s for requests, and 36 to 66 s for jobs.
+        /// The time for which a node grants no new locks after a possible data loss. Default: 3 s for requests
+        /// (`withLock`, `acquire`), and 36 to 66 s for jobs (`lead`, `once`, schedules).
         ///
-        /// The quarantine begins when the first client detects a restart, a failover or a `FLUSHALL`, and records it
-        /// under the key `redlock:node` (after the ``keyPrefix``). Meanwhile holders restore their keys, and calls wait
-        /// instead of failing. For the first 36 s, the node's grant counts only if every responding node grants the
-        /// lock; a job needs all nodes. No attempt may take longer than the shortest quarantine.
+        /// The quarantine begins when the first client detects a restart, a failover or a `FLUSHALL`. That client
+        /// stores a data-loss marker under the key `redlock:node` (after the ``keyPrefix``). During the quarantine,
+        /// holders restore their keys, and calls wait instead of failing.
         ///
-        /// **A second holder is possible if nodes lose a holder's key, and the holder does not restore it within the shortest
-        /// quarantine among the clients of that lock.** ``Quarantine/fixed(_:)`` can rule that out. The rule follows the grace period
-        /// of NFS (RFC 7530, section 9.6.2).
+        /// For the first 36 s, the node's grant to a request counts only if every responding node grants the lock.
+        /// During that time, a job needs a grant from all nodes. An attempt to acquire a lock must finish within the
+        /// shortest quarantine.
+        ///
+        /// **A second holder is possible if nodes lose a holder's key, and the holder does not restore it within the
+        /// shortest quarantine among the clients of that lock.** ``Quarantine/fixed(_:)`` can rule that out. The
+        /// quarantine is modelled on the grace period of NFS (RFC 7530, section 9.6.2).
         public var quarantine = Quarantine.automatic
 
-        /// The times unless the quarantine is fixed. The command, whose requests are all jobs, and experiments have others.
+        /// The quarantine durations that apply unless ``quarantine`` is fixed. The `redlock` command changes them, so
+        /// that all its locks get the longer quarantine of a job. Tests and `redlock-sim live` change them too.
         package var automaticQuarantine = Settings.standard.quarantineTimes
 
-        /// What `withLock`, `acquire` and their variants count as.
+        /// Whether `withLock`, `acquire` and their variants are treated as requests or as jobs. Jobs have a longer
+        /// quarantine.
         package var workload = Workload.request
 
         /// Whether this client watches the wall clocks of the nodes and of this machine. Default true.
         ///
         /// A node whose clock is set forward, or runs too fast, expires its keys early. So the client reads each node's
-        /// clock (`TIME`) at most once a second along with other commands. It sends
-        /// `TIME` by itself only while a lease is held.
+        /// clock (`TIME`) at most once a second along with other commands. The client sends `TIME` as a separate
+        /// command only while a lease is held.
         ///
-        /// If a node's clock gains on the client's, holders renew at once. After a gain of more than 3 s, this client also applies the
-        /// ``quarantine`` to that node. A key that vanishes is repaired if a quorum still has it; otherwise the lease is lost at once.
+        /// If a node's clock moves ahead of the client's clock, holders renew at once. If it moves ahead by more than
+        /// 3 s, this client also applies the ``quarantine`` to that node. If a lease's key disappears from a node, the
+        /// client restores the key, provided that a quorum still has it. Otherwise the lease is lost at once.
         ///
         /// If this machine's wall clock jumps ahead of its boot clock, held leases are renewed immediately. A lease
         /// that may have expired is invalid until it has been renewed.
         ///
-        /// If false, jumps go unnoticed, a missing key ends a lease at once only if a quorum reports it,
-        /// and the order of waiters may be off by the difference between the nodes' clocks.
-        /// docs/guarantees.md says how late a jump is noticed.
+        /// If this setting is false:
+        ///
+        /// - Clock jumps go unnoticed.
+        /// - A missing key ends a lease at once only if a quorum reports the key as missing.
+        /// - The order of waiters may be off by the difference between the nodes' clocks.
+        ///
+        /// docs/guarantees.md says how long the client takes to notice a jump.
         public var watchesClocks = Settings.standard.watchesClocks
 
-        /// How long a node may take to answer before it counts as late. Default 500 ms; 1 ms to 1 minute.
+        /// The time that a node has to answer a command before the node is considered late. Default 500 ms; 1 ms to 1
+        /// minute.
         ///
-        /// A late node gets no new attempts until it has caught up, but its replies still count. A call that depends on
-        /// late nodes waits six times this timeout, capped at 3 s but never less than the timeout itself. Automatic
-        /// renewals wait as long as the lease is valid. So raise the timeout only if replies take over 3 s. Keep it
-        /// above the slowest node's usual latency: after other nodes have lost data, a request waits only this long for
-        /// a refusal from a node that still has the key. During that recovery, a value below 500 ms counts as 500 ms.
+        /// A late node gets no new attempts until it has caught up, but its replies still count. A call that needs the
+        /// replies of late nodes waits six times this timeout, but at most 3 s. If the timeout is above 3 s, the call
+        /// waits for the timeout. Automatic renewals wait as long as the lease is valid. So slow replies require a
+        /// higher timeout only if they take over 3 s.
         ///
-        /// The timeout covers one round trip. If the list has a SQL server, a command may take three times as long, because it waits
-        /// for the transaction in progress. With etcd it may take four times as long.
+        /// For safety, keep the timeout above the slowest node's usual latency. After other nodes have lost data, the
+        /// slowest node may still have a holder's key, and a request waits only for this timeout to receive that node's
+        /// refusal. During such a recovery, a timeout below 500 ms is raised to 500 ms.
         ///
-        /// The silence timeout is ten times this, and at least 30 s. If a node leaves a command unanswered for that
-        /// long, the client closes the connection and connects again. It does so sooner if the node answers on a new connection.
+        /// The timeout covers one round trip. If the node list has a SQL server, a command may take three times as
+        /// long, because it waits for the transaction in progress. With etcd it may take four times as long.
+        ///
+        /// If a node leaves a command unanswered for ten times this timeout, and at least 30 s, the client closes the
+        /// connection and reconnects. This is called the silence timeout. The old connection is closed sooner if the
+        /// node answers on a new connection.
         public var nodeTimeout = Duration(Settings.standard.nodeTimeout)
 
-        /// How long connecting and authenticating may take before another attempt starts in parallel. Default 2 s; 1 ms
-        /// to 1 minute. A SQL server gets at least 10 s.
+        /// The time allowed for connecting and authenticating, after which another connection attempt starts in
+        /// parallel. Default 2 s; 1 ms to 1 minute. A SQL server gets at least 10 s.
         ///
         /// A new client's requests wait for its first connection attempt; the ``nodeTimeout`` starts after that. When
-        /// connections close or nodes hang, each request waits for one connection attempt and one late reply: 5 s by
-        /// default on Redis. Once an outage has lasted twice that long, requests fail at the end of their own wait.
+        /// connections close or nodes hang, each request waits long enough for one connection attempt and one late
+        /// reply. On Redis, that is 5 s by default. Once an outage has lasted twice that long, requests get no extra
+        /// time, and fail when their `waitingUpTo` time has passed.
         ///
-        /// Keep this timeout below the ``quarantine``: while a connection attempt hangs, a holder cannot reach the new
-        /// primary.
+        /// Keep this timeout below the ``quarantine``. After a failover, a holder must restore its key on the new
+        /// primary within the quarantine, and cannot do so while a connection attempt hangs.
         public var connectTimeout = Duration(Settings.standard.connectTimeout)
 
         /// The allowed clock drift between this machine and the nodes, as a fraction of the TTL. Default 0.01; 0 to
@@ -82,68 +102,73 @@ extension Redlock {
         /// or this client cannot subscribe.
         public var retryDelay = Duration(Settings.standard.retryDelay)
 
-        /// The longest random time that is added to ``retryDelay``. Default 100 ms; 0 to 1 minute.
+        /// The maximum random time that is added to ``retryDelay``. Default 100 ms; 0 to 1 minute.
         package var retryJitter = Duration(Settings.standard.retryJitter)
 
         /// The polling interval of a waiting caller that receives no notification. Default 1 s; 1 ms to 1 hour. Up to
         /// 50% of jitter is added.
         ///
-        /// This covers a notification that is lost. Each poll costs one command per node and awaited resource. A dead
-        /// waiter keeps its place in the queue for twice this interval plus 0.5 s.
+        /// Polling is the fallback for a lost notification. Each poll costs one command per node and awaited resource.
+        /// A dead waiter keeps its place in the queue for twice this interval plus 0.5 s.
         ///
         /// If the nodes have no wait queues, tasks of one process pass a lock among themselves for this long, and then
-        /// pause for a ``retryDelay`` so that other processes can acquire it.
+        /// wait for one ``retryDelay`` so that other processes can acquire it.
         public var fallbackDelay = Duration(Settings.standard.fallbackDelay)
 
-        /// For `redlock-sim live`, whose scenarios must end after a given number of attempts. Nil for no limit.
+        /// The maximum number of attempts per request; nil for no limit. Used by `redlock-sim live`, whose scenarios
+        /// must end after a given number of attempts.
         package var maximumAttempts: Int?
 
-        /// How long before the end of validity a holder learns that its lease is lost. Default nil: a tenth of the TTL, or of a
-        /// shorter ``maximumHold``. 0 to half of that time; a longer margin counts as half.
+        /// The advance warning before a lease expires: the holder is told of the loss this long before the expiry.
+        /// Default nil: a tenth of the TTL, or of ``maximumHold`` if that is shorter. The margin may be 0 to half of
+        /// the TTL or maximum hold; a longer margin is reduced to half.
         public var lossMargin: Duration?
 
-        /// The longest time that a lease may be held, renewals included; at least 10 ms. Default nil: no limit, so a body that hangs
-        /// blocks all other clients until its process exits. Measured on the client's monotonic clock.
+        /// The longest time that a lease may be held, renewals included; at least 10 ms. Default nil: no limit, so a
+        /// body that hangs blocks all other clients until its process exits. Measured on the client's monotonic clock.
         public var maximumHold: Duration?
 
-        /// The prefix that is added to a resource's name to form its key. Default empty: the key is the name. 0 to 1,023 bytes.
+        /// The prefix that is added to a resource's name to form its key. Default empty: the key is the name. 0 to
+        /// 1,023 bytes.
         public var keyPrefix: String {
             get { String(decoding: keyPrefixBytes, as: UTF8.self) }
             set { keyPrefixBytes = [UInt8](newValue.utf8) }
         }
 
-        /// The same as bytes, because the command takes any.
+        /// The key prefix as bytes, because the `redlock` command accepts prefixes that are not valid UTF-8.
         package var keyPrefixBytes: [UInt8] = []
 
-        /// The number of partitions that locks are distributed over on a Redis Cluster. Default 1: all locks are on one shard. 1 to 256.
+        /// The number of partitions that locks are distributed over on a Redis Cluster. Default 1: all locks are on one
+        /// shard. 1 to 256.
         ///
-        /// Each partition has a hash slot of its own, and the slots are spread evenly, so a multiple of the number of shards
-        /// divides the load. A failover delays only the partitions of its shard. A partition costs a thread, and a connection to
-        /// each node once it is used.
+        /// Each partition has a hash slot of its own, and the slots are spread evenly, so choose a multiple of the
+        /// number of shards to balance the load. A failover delays only the partitions of its shard. A partition costs
+        /// a thread, and a connection to each node once it is used.
         ///
         /// A cluster rejects clients whose partition count differs from that of its first client. Resources that are
         /// locked together need the same hash tag, such as `{order:7}:items` and `{order:7}:total`. The ``keyPrefix``
         /// must not contain a hash tag.
         public var partitions = 1
 
-        /// Whether the client only reads locks, so that connecting must store nothing.
+        /// Whether the client only reads locks. Such a client must not write anything to a node when it connects.
         package var isReadOnly = false
 
-        /// Whether warnings go to standard error while there is no observer.
+        /// Whether warnings are written to standard error until the first observer is added.
         package var logsWarnings = true
 
         /// Whether every exclusive lock gets a fencing token, as for `redlock run --fencing`.
         package var fencing = false
 
-        /// How this client identifies itself on the nodes. Default ``Holder/process``: the host name, process ID and
-        /// start time are appended to the owner ID of each lock, and connections are named (`CLIENT SETNAME`).
+        /// The label with which this client identifies itself on the nodes. Default ``Holder/process``: the host name,
+        /// process ID and start time are appended to the owner ID of each lock, and connections are named
+        /// (`CLIENT SETNAME`).
         ///
         /// `redlock status` prints this label, and anyone with read access to the nodes can see it. It is informational
         /// only: clients with different settings still exclude each other.
         public var holder = Holder.process
 
-        /// The TLS files for all Redis, SQL and etcd nodes. Setting any file enables TLS. Unix sockets and URLs that disable TLS are then
-        /// rejected. A URL may name its own files instead.
+        /// The TLS files for all Redis, SQL and etcd nodes. Setting any file enables TLS. Unix sockets and URLs that
+        /// disable TLS are then rejected. A URL may name its own files instead.
         ///
         /// Redis needs the package trait `TLS`. Default: the system's CA certificates, no client certificate.
         public var tls = TLS()
@@ -161,8 +186,9 @@ extension Redlock {
         /// as it is valid.
         ///
         /// If the closure throws, the previous result stays in use, and you get the event
-        /// ``Event/Kind/credentialsFailed``. If there is no previous result, the connection fails with the error's text. A call is cancelled after a minute. If a call has not returned after 2 s, a reconnect starts
-        /// another in parallel and uses the first successful result.
+        /// ``Event/Kind/credentialsFailed``. If there is no previous result, the connection fails with the error's
+        /// text. A call of the closure is cancelled after a minute. If a call has not returned after 2 s, a reconnect
+        /// starts a second call in parallel and uses the first successful result.
         public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?
 
         package private(set) var observers: [@Sendable (Event) -> Void] = []
@@ -216,7 +242,7 @@ extension Redlock.Configuration {
     package static let nodeTimeoutLimits: ClosedRange<Duration> = .milliseconds(1) ... .seconds(60)
     package static let shortestMaximumHold = Duration.milliseconds(10)
 
-    /// The settings in the units of the core. Check their ranges first.
+    /// The configuration converted to the engine's types and units. Call ``checkRanges()`` first.
     package var settings: Settings {
         var settings = Settings.standard
         settings.nodeTimeout = Nanoseconds(nodeTimeout)
@@ -232,9 +258,9 @@ extension Redlock.Configuration {
         return settings
     }
 
-    /// Checks the range of each value by itself.
+    /// Checks that each setting is within its own range.
     ///
-    /// - Throws: ``RedlockError`` with the code `invalidArgument`, which names the first value that breaks a rule.
+    /// - Throws: ``RedlockError`` with the code `invalidArgument`. The message names the first invalid setting.
     func checkRanges() throws(RedlockError) {
         let minute = Duration.seconds(60)
         try check("ttl", value: ttl, in: Self.ttlLimits)
@@ -263,10 +289,10 @@ extension Redlock.Configuration {
         }
     }
 
-    /// The Redis key of a resource: prefix and name.
+    /// Returns the Redis key of a resource: the key prefix followed by the resource name.
     ///
-    /// - Throws: ``RedlockError`` with the code `invalidArgument` if the name is empty or a node's URL, the key is too long, or it is not one
-    ///   resource.
+    /// - Throws: ``RedlockError`` with the code `invalidArgument` if the resource name is empty, reserved or a node's
+    ///   URL, if the key is too long, or if `resource` is a group of several resources.
     package func key(of resource: Resource) throws(RedlockError) -> [UInt8] {
         guard !resource.isSeveral else {
             throw RedlockError(.invalidArgument, "expected one resource, but got several", resource: resource)
@@ -310,7 +336,8 @@ extension Redlock.Configuration {
     }
 }
 
-/// Names are stored on the nodes and printed, so a misplaced URL would publish its password.
+/// Throws if `name` looks like a node URL. Names are stored on the nodes and printed, so a URL passed by mistake would
+/// leak its password.
 func refuseURL(_ name: [UInt8], as role: String) throws(RedlockError) {
     guard let scheme = name.nodeScheme else { return }
     throw RedlockError(.invalidArgument, "\(role) is a node URL; choose a name that does not begin with \(scheme)://")
@@ -319,7 +346,7 @@ func refuseURL(_ name: [UInt8], as role: String) throws(RedlockError) {
 // MARK: - Units
 
 extension Nanoseconds {
-    /// Converts a duration and rounds it down to nanoseconds. A duration of more than 146 years counts as 146 years.
+    /// Converts a duration, rounding down to nanoseconds. Durations are capped at 146 years.
     package init(_ duration: Duration) {
         let limit = Int128(Nanoseconds.forever.count)
         self.init(Int64(min(max(duration.attoseconds / 1_000_000_000, -limit), limit)))

@@ -9,7 +9,8 @@ extension Redlock.Configuration {
         /// Creates credentials.
         ///
         /// - Parameters:
-        ///   - user: Nil for the user of the node's URL, or for the default user of Redis.
+        ///   - user: The user name. With nil, the client uses the user in the node's URL, or else the default user of
+        ///     Redis.
         ///   - password: The password or token.
         public init(user: String? = nil, password: String) {
             self.user = user
@@ -22,7 +23,8 @@ extension Redlock.Configuration {
         public var customMirror: Mirror { Mirror(self, children: [:]) }
     }
 
-    /// Where the credentials of a node come from; nil if they never change.
+    /// Returns the source of a node's credentials: a password file or the ``credentials`` closure. Returns nil if the
+    /// credentials never change.
     func source(of address: NodeAddress) -> CredentialRefresher.Source? {
         if let path = address.passwordFile { return .file(path, user: address.user) }
         guard let credentials else { return nil }

@@ -2,7 +2,7 @@ internal import RedlockCore
 package import RedlockIO
 
 extension Redlock.Configuration {
-    /// How a client identifies itself on the nodes; see ``holder``.
+    /// The label with which a client identifies itself on the nodes; see ``holder``.
     public struct Holder: Hashable, Sendable {
         private let isNamed: Bool
         private let text: String
@@ -13,10 +13,11 @@ extension Redlock.Configuration {
         /// The host and process followed by `text`, such as a job name: at most 40 bytes of printable ASCII.
         public static func process(adding text: String) -> Holder { Holder(isNamed: true, text: text) }
 
-        /// No name. A key holds only the owner ID, and connections have no name.
+        /// No label. A key holds only the owner ID, and connections have no name.
         public static let anonymous = Holder(isNamed: false, text: "")
 
-        /// The name of this process now: a child process has another one.
+        /// The identity of the current process. Computed on each access, because a forked child has a different process
+        /// ID.
         package var identity: ClientIdentity { isNamed ? .process(adding: text) : .anonymous }
 
         func check() throws(RedlockError) {

@@ -3,8 +3,8 @@ internal import RedlockIO
 extension Redlock {
     /// The URLs of a lock's nodes and, while servers are being replaced, the URLs of the previous list.
     ///
-    /// A client with both lists needs a quorum of each, so it excludes clients that have only one of them. The steps of a
-    /// replacement are in `docs/operations/maintenance.md`.
+    /// A client with both lists needs a quorum of each, so it excludes clients that have only one of them. The steps of
+    /// a replacement are in `docs/operations/maintenance.md`.
     public struct NodeList: Hashable, Sendable {
         /// The URLs of the nodes; during a replacement, those of the new list.
         public let urls: [String]
@@ -13,7 +13,8 @@ extension Redlock {
 
         /// Creates a list. The URLs are validated when a client is created.
         ///
-        /// Each list needs at least one node, and both together may have 15. A node that is in both needs the same URL in both.
+        /// Each list needs at least one node, and the two lists together may have at most 15. A node that is in both
+        /// lists must have the same URL in both.
         public init(_ urls: [String], replacing oldURLs: [String]? = nil) {
             self.urls = urls
             self.oldURLs = oldURLs
@@ -27,8 +28,8 @@ extension Redlock {
     /// empty entry is an error, whether it is between two commas, before the first comma or after the last: a missing
     /// node would silently change the quorum. The client checks the entries themselves.
     ///
-    /// Hosts that follow the URL of a cluster or of Sentinels after commas are additional members: `redis+cluster://a,b,c`,
-    /// `redis+sentinel://a,b,c/main` and `etcd://a,b,c` are one node each.
+    /// Hosts that follow the URL of a cluster or of Sentinels after commas are additional members:
+    /// `redis+cluster://a,b,c`, `redis+sentinel://a,b,c/main` and `etcd://a,b,c` are one node each.
     ///
     /// During a node replacement, `|` separates the old list from the new one: `a,b,c | a,b,d`. Operators can therefore
     /// replace a service's nodes without changing its code.
@@ -40,12 +41,12 @@ extension Redlock {
     ///     for a comma, `%7C` for `|`, `%0A` for a newline, `%09` for a tab.
     ///   - name: The name of the list in errors, such as the name of the variable or setting.
     /// - Returns: The entries in their order; none if the list is blank.
-    /// - Throws: ``RedlockError`` with the code `invalidArgument` for an empty entry, an unescaped separator in a password, or more
-    ///   than two lists. The message contains no part of the list.
+    /// - Throws: ``RedlockError`` with the code `invalidArgument` for an empty entry, an unescaped separator in a
+    ///   password, or more than two lists. The message contains no part of the list.
     public static func nodes(
         inList list: String, named name: String = "the list of nodes"
     ) throws(RedlockError) -> NodeList {
-        // Split bytes, not characters: a carriage return with a newline is one character, and so is a comma with an
+        // Split bytes, not characters: Swift treats CR LF as one character, and also a comma followed by a combining
         // accent.
         var nodes: [String] = []
         var starts: [Int] = []
@@ -54,7 +55,7 @@ extension Redlock {
             try NodeListSyntax.addEntries(of: list, to: &nodes, named: name)
         }
         if let rest = NodeListSyntax.restOfPassword(in: nodes) {
-            // The message does not show the entry, because it has a part of a password.
+            // The message omits the entry, because the entry contains part of a password.
             throw RedlockError(
                 .invalidArgument,
                 "entry \(rest + 1) of \(name) seems to be the rest of a password; within a URL write %2C for a comma, "
@@ -105,8 +106,8 @@ private enum NodeListSyntax {
         return line[first...last]
     }
 
-    /// The index of an entry that must be the rest of the URL before it, because its password has an unescaped
-    /// separator.
+    /// Returns the index of the first entry that looks like the tail of the previous URL. Such an entry results from an
+    /// unescaped separator in a password.
     static func restOfPassword(in nodes: [String]) -> Int? {
         nodes.indices.dropFirst().first { index in
             !nodes[index].contains("://") && nodes[index].utf8.contains(UInt8(ascii: "@"))

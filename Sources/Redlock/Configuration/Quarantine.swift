@@ -1,20 +1,21 @@
 package import RedlockCore
 
 extension Redlock.Configuration {
-    /// How long a node grants no new locks after a possible data loss; see ``quarantine``.
+    /// The time for which a node grants no new locks after a possible data loss; see ``quarantine``.
     public enum Quarantine: Hashable, Sendable {
-        /// 3 s for `withLock`, `acquire` and their variants, and 36 s for `lead`, `once` and schedules. On a server with no sign of
-        /// earlier use, 3 s for all.
+        /// The default quarantine: 3 s for `withLock`, `acquire` and their variants, and 36 s for jobs (`lead`, `once`
+        /// and schedules). On a server with no sign of earlier use, the quarantine is 3 s for all calls.
         ///
-        /// A job with a TTL above 30 s waits for its TTL plus 6 s, and for 66 s at most. Above a TTL of 60 s, use ``fixed(_:)``.
+        /// If a job's TTL is above 30 s, the quarantine is that TTL plus 6 s, but at most 66 s. For a TTL above 60 s,
+        /// use ``fixed(_:)``.
         case automatic
-        /// The same duration for all calls and TTLs, on new servers too: 1 s to 25 hours.
+        /// One fixed duration for all calls and TTLs, even on new servers: 1 s to 25 hours.
         ///
-        /// If all clients of a lock set at least its TTL plus 1% plus 5 s, no restart or failover can let two clients
-        /// hold the lock.
+        /// If all clients of a lock set at least the lock's TTL plus 1% plus 5 s, no restart or failover can let two
+        /// clients hold the lock.
         case fixed(Duration)
-        /// No quarantine. A node that restarts without its data then grants locks that others still hold, and so does
-        /// a promoted replica. Use it if the nodes never lose data and never fail over, and in tests.
+        /// No quarantine. A node that restarts without its data, or a promoted replica, can then grant locks that other
+        /// clients still hold. Use this setting in tests, or if the nodes never lose data and never fail over.
         case off
     }
 

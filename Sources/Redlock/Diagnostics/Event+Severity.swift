@@ -1,5 +1,6 @@
 extension Redlock.Event {
-    /// How much an event matters to an operator. The cases have the names of the levels of swift-log, and are in ascending order.
+    /// The importance of an event to an operator. The cases are named after the log levels of swift-log, and are in
+    /// ascending order.
     public enum Severity: Comparable, Hashable, Sendable {
         /// A step of ordinary locking or waiting. There can be many per second.
         case debug
@@ -11,7 +12,8 @@ extension Redlock.Event {
         case error
     }
 
-    /// The level at which to log the event. On healthy nodes, requests and waiting leaders cause only ``Severity/debug`` events.
+    /// The level at which to log the event. On healthy nodes, requests and waiting leaders cause only
+    /// ``Severity/debug`` events.
     public var severity: Severity {
         switch kind {
         case .queued, .attempt, .vote, .fencingTokenRaised, .retry, .acquired, .renewed, .repaired, .released: .debug

@@ -2,7 +2,7 @@ internal import RedlockCore
 internal import RedlockPlatform
 
 extension Redlock {
-    /// Something that happened, for logs and metrics; see ``Redlock/events(bufferingNewest:)``.
+    /// An event that the client reports, for logs and metrics; see ``Redlock/events(bufferingNewest:)``.
     ///
     /// A property that does not apply to an event is nil, and ``votes`` is empty.
     public struct Event: Hashable, Sendable {
@@ -10,7 +10,7 @@ extension Redlock {
         public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
             /// The name, as it appears in logs.
             public let rawValue: String
-            /// The name.
+            /// The name of the kind.
             public var description: String { rawValue }
 
             /// Creates a kind from its name.
@@ -23,16 +23,18 @@ extension Redlock {
             public static let queued = Kind(rawValue: "queued")
             /// An attempt began: all nodes are being asked. ``Event/attempt`` is its number.
             public static let attempt = Kind(rawValue: "attempt")
-            /// A node voted on an attempt or a renewal. The vote is the only one in ``Event/votes``.
+            /// A node voted on an attempt or a renewal. ``Event/votes`` contains only that vote.
             public static let vote = Kind(rawValue: "vote")
-            /// The fencing token was too low, so the nodes are offered ``Event/proposedFencingToken``. This takes another
-            /// round trip.
+            /// The fencing token was too low, so the client proposes the higher ``Event/proposedFencingToken`` to the
+            /// nodes. This takes another round trip.
             public static let fencingTokenRaised = Kind(rawValue: "fencingTokenRaised")
             /// An attempt failed and will be retried in ``Event/retryIn`` at the latest.
             public static let retry = Kind(rawValue: "retry")
-            /// A call that waits without a limit, such as `lead` or `runOnSchedule`, is kept from its lock by something other than a holder,
-            /// or by another program's key.
-            /// The call goes on waiting. Reported once for each new reason, up to 16, until the lock is found held.
+            /// A call without a time limit, such as `lead` or `runOnSchedule`, keeps waiting because of a problem, such
+            /// as an outage or another program's key. Not reported if another client simply holds the lock.
+            ///
+            /// Each distinct reason is reported once, up to 16 reasons. The reasons can be reported again after an
+            /// attempt has found the lock held.
             public static let stillWaiting = Kind(rawValue: "stillWaiting")
             /// The lock was acquired. It is valid for ``Event/expiresIn``.
             public static let acquired = Kind(rawValue: "acquired")
@@ -40,40 +42,42 @@ extension Redlock {
             public static let refused = Kind(rawValue: "refused")
             /// The lease was renewed, automatically or by `extend`. It is valid for ``Event/expiresIn``.
             public static let renewed = Kind(rawValue: "renewed")
-            /// A renewal failed. The lease is still valid for ``Event/expiresIn``. A renewal that waits for slow nodes has not failed;
-            /// ``nodeStalled`` reports those nodes.
+            /// A renewal failed. The lease is still valid for ``Event/expiresIn``. Not reported while a renewal is only
+            /// waiting for slow nodes; ``nodeStalled`` reports those nodes.
             public static let renewalFailed = Kind(rawValue: "renewalFailed")
             /// The lease's key was set on a node where it was missing. ``Event/node`` is the node's endpoint.
             public static let repaired = Kind(rawValue: "repaired")
             /// The lease was lost, and its holder has been notified. The lease expires in ``Event/expiresIn``. Not
             /// reported for a shutdown.
             public static let lost = Kind(rawValue: "lost")
-            /// A body is still running 5 s after the client has cancelled it, or the body of `runOnSchedule` is still running when the next
-            /// run is due. The body may hang.
+            /// A body is still running 5 s after the client has cancelled it, or the body of `runOnSchedule` is still
+            /// running when the next run is due. The body may be stuck.
             public static let stillRunning = Kind(rawValue: "stillRunning")
             /// A lease was deallocated without being released. Renewal stops, and the lock expires.
             public static let dropped = Kind(rawValue: "dropped")
             /// The lease was released.
             public static let released = Kind(rawValue: "released")
-            /// The lease has ended, but no quorum has confirmed its release. The client retries in the background. Until that succeeds
-            /// or the TTL expires, other clients may find the lock held.
+            /// The lease has ended, but no quorum has confirmed its release. The client retries in the background.
+            /// Until that succeeds or the TTL expires, other clients may find the lock held.
             public static let releaseFailed = Kind(rawValue: "releaseFailed")
-            /// The lease has ended, but no quorum is known to keep the lock for the rest of its minimum hold.
+            /// The lease was released before the end of its minimum hold, and no quorum has confirmed that the key
+            /// stays for the remaining time. Another client may acquire the lock early.
             public static let minimumHoldLost = Kind(rawValue: "minimumHoldLost")
             /// An attempt at ``Event/run`` began in this process. ``Event/runAttempt`` is its number.
             public static let runStarted = Kind(rawValue: "runStarted")
             /// The run succeeded. ``Event/code`` is `notRecorded` if too few nodes recorded the success.
             public static let runSucceeded = Kind(rawValue: "runSucceeded")
-            /// An attempt at a run failed, or could not be recorded. ``Event/reason`` says why. If its process has died, the next
-            /// holder of the job's lock reports it. ``Event/code`` is `attemptsExhausted` if it was the last attempt.
+            /// An attempt at a run failed, or could not be recorded. ``Event/reason`` gives the cause. If the attempt's
+            /// process has died, the next holder of the job's lock reports the event. ``Event/code`` is
+            /// `attemptsExhausted` after the last attempt.
             public static let runFailed = Kind(rawValue: "runFailed")
             /// This process waits for ``Event/retryIn`` before retrying a failed run.
             public static let runDelayed = Kind(rawValue: "runDelayed")
             /// An attempt at a run was cancelled or shut down. Another process can take the run over.
             public static let runInterrupted = Kind(rawValue: "runInterrupted")
-            /// Scheduled runs were skipped because they had not succeeded when the next one became due. ``Event/run`` is the first of them.
-            /// Each process reports the runs that it abandons; the next holder of the job's lock reports runs that no
-            /// process was waiting for.
+            /// Scheduled runs were skipped because they had not succeeded when the next run became due. ``Event/run``
+            /// is the first skipped run. A process that was waiting for a run reports the skip itself. If no process
+            /// was waiting, the next holder of the job's lock reports the skip.
             public static let runSkipped = Kind(rawValue: "runSkipped")
             /// A connection to a node was established.
             public static let nodeConnected = Kind(rawValue: "nodeConnected")
@@ -85,32 +89,36 @@ extension Redlock {
             /// - The node answers, but cannot grant locks (wrong password, too many clients, a replica, a Sentinel).
             /// - The node answers that it is not ready.
             public static let nodeDisconnected = Kind(rawValue: "nodeDisconnected")
-            /// A node is slow or hangs: a command is unanswered after the node timeout. Reported once until ``nodeResponsive`` or a reconnect.
+            /// A node is slow or hangs: a command is unanswered after the node timeout. Reported once until
+            /// ``nodeResponsive`` or a reconnect.
             public static let nodeStalled = Kind(rawValue: "nodeStalled")
-            /// A slow node answers in time again. With the defaults, no answer was late for 5 s (on SQL servers, 13 s).
+            /// A slow node answers in time again. With the defaults, this is reported after no reply has been late for
+            /// 5 s (on SQL servers, 13 s).
             public static let nodeResponsive = Kind(rawValue: "nodeResponsive")
-            /// A node grants no new lock for ``Event/quarantineEndsIn``, because it may have lost locks that it granted.
-            /// ``Event/reason`` says why. See ``Configuration/quarantine`` and ``Configuration/watchesClocks``.
+            /// A node grants no new lock for ``Event/quarantineEndsIn``, because it may have lost locks that it
+            /// granted. ``Event/reason`` says why. See ``Configuration/quarantine`` and
+            /// ``Configuration/watchesClocks``.
             public static let nodeQuarantined = Kind(rawValue: "nodeQuarantined")
-            /// A node's clock has gained on this machine's, or a key has vanished from it. Holders renew or repair their keys.
-            /// ``Event/reason`` has the details. At most once a minute for each node.
+            /// A node's clock has jumped or drifted ahead of this machine's clock, or the node has lost a key before
+            /// its expiry. Holders renew or repair their keys. ``Event/reason`` has the details. Reported at most once
+            /// a minute for each node.
             public static let nodeExpiresEarly = Kind(rawValue: "nodeExpiresEarly")
             /// A quarantine ended, and the node grants locks again. Jobs may have to wait longer.
             public static let nodeQuarantineEnded = Kind(rawValue: "nodeQuarantineEnded")
             /// Two nodes in the list are the same server, so this node's vote does not count. ``Event/reason`` names
             /// the other node. Reported once for each pair, until the pair changes.
             public static let sameServer = Kind(rawValue: "sameServer")
-            /// A check of a node could not run. ``Event/reason`` says which check, and why. Locking continues
-            /// without that check. Reported once for a node's identity, and once for its clock.
+            /// The client could not check a node's identity or its clock. ``Event/reason`` names the check and the
+            /// cause. Locking continues without that check. Reported once for each of the two checks on a node.
             public static let nodeUnverified = Kind(rawValue: "nodeUnverified")
-            /// A node has a memory limit and evicts keys, including locks. ``Event/reason`` names the policy. Reported once for
-            /// each node.
+            /// A node has a memory limit and evicts keys, including locks. ``Event/reason`` names the policy. Reported
+            /// once for each node.
             public static let nodeEvicts = Kind(rawValue: "nodeEvicts")
-            /// ``Configuration/credentials`` or a password file gave no result for a node, so the previous credentials stay in use.
-            /// Reported once until there is a result again.
+            /// ``Configuration/credentials`` or a password file failed to provide a node's credentials, so the previous
+            /// credentials stay in use. Reported once until a refresh succeeds.
             public static let credentialsFailed = Kind(rawValue: "credentialsFailed")
-            /// More than 16,384 releases were waiting for a node to reconnect, so the client dropped the oldest. Its key on that node
-            /// expires after its TTL.
+            /// More than 16,384 releases were waiting for a node to reconnect, so the client dropped the oldest
+            /// release. That lock's key stays on the node until its TTL expires.
             public static let releaseDropped = Kind(rawValue: "releaseDropped")
             /// This process makes requests faster than the nodes can answer: a request was refused, or a lease was
             /// lost, while its command was waiting to be sent. Reported once until the backlog is empty.
@@ -126,27 +134,29 @@ extension Redlock {
 
         /// The kind of the event.
         public let kind: Kind
-        /// The resource; nil except in events about a lock.
+        /// The resource, in events about a lock; otherwise nil.
         public var resource: Resource?
-        /// The number of the request, counted from 1 for each partition of a ``Redlock``; nil except in events about a lock. All events of one
-        /// request, and of the lease that it becomes, have the same number.
+        /// The sequence number of the request, in events about a lock; otherwise nil. Each partition of a ``Redlock``
+        /// counts from 1. All events of one request, and of the resulting lease, have the same number.
         public var request: Int?
-        /// The ``Lease/id`` in events about a lease, from `acquired` on. `redlock status` prints it too.
+        /// The ``Lease/id``, in events about a lease, starting with `acquired`. `redlock status` prints the same ID.
         public var lease: String?
         /// The name of the run, in events about a job.
         public var run: String?
-        /// The position in the queue, where 1 is next. Only the first request of each other process is counted. Only in
-        /// ``Kind/queued``.
+        /// The request's position in the queue, in ``Kind/queued``; 1 means next. Each other process counts as one
+        /// position, however many requests it has queued.
         public var position: Int?
         /// The time since the request, in ``Kind/acquired``, ``Kind/retry`` and ``Kind/refused``.
         public var waited: Duration?
-        /// The time since the grant, in ``Kind/released``, ``Kind/releaseFailed`` and ``Kind/lost``. A release counts when a quorum has confirmed it.
+        /// The time since the lock was granted, in ``Kind/released``, ``Kind/releaseFailed`` and ``Kind/lost``. For a
+        /// release, the time ends when a quorum has confirmed the release.
         public var held: Duration?
-        /// The endpoint of the node; nil except in events about a node and in repairs.
+        /// The endpoint of the node, in events about a node and in ``Kind/repaired``; otherwise nil.
         public var node: String?
-        /// The votes, if the event counted votes.
+        /// The votes of the nodes; empty if the event involves no voting.
         public var votes: [NodeVote] = []
-        /// The number of the request's latest attempt to acquire the lock, from 1; nil if it was refused before its first attempt.
+        /// The number of the request's latest attempt to acquire the lock, from 1; nil if it was refused before its
+        /// first attempt.
         public var attempt: Int?
         /// The attempt number for ``run``, starting at 1 and counted across all processes.
         public var runAttempt: Int?
@@ -154,22 +164,25 @@ extension Redlock {
         public var fencingToken: Int64?
         /// The token that is offered to the nodes, in ``Kind/fencingTokenRaised``.
         public var proposedFencingToken: Int64?
-        /// The lease's remaining validity, in ``Kind/acquired``, ``Kind/renewed``, ``Kind/renewalFailed`` and ``Kind/lost``. Zero or more.
+        /// The lease's remaining validity, in ``Kind/acquired``, ``Kind/renewed``, ``Kind/renewalFailed`` and
+        /// ``Kind/lost``. Zero or more.
         public var expiresIn: Duration?
-        /// The time until the next attempt, in ``Kind/retry``, ``Kind/nodeDisconnected`` and ``Kind/runDelayed``. Zero or more.
+        /// The time until the next attempt, in ``Kind/retry``, ``Kind/nodeDisconnected`` and ``Kind/runDelayed``. Zero
+        /// or more.
         public var retryIn: Duration?
         /// The node's remaining quarantine time, in ``Kind/nodeQuarantined``. Zero or more.
         public var quarantineEndsIn: Duration?
         /// A lower bound on how long this process was paused, if a pause explains the event; otherwise nil. At least
         /// 50 ms.
         ///
-        /// The process was stopped, starved or suspended. After a pause, ``votes`` has only the answers to commands that were
-        /// sent after it. The other votes are `pending`.
+        /// A pause means that the process was stopped, starved of CPU or suspended. After a pause, ``votes`` has only
+        /// the replies to commands that were sent after the pause. The other votes are `pending`.
         public var pause: Duration?
         /// A human-readable reason. The wording may change, so programs should use ``code`` and ``votes``.
         public var reason: String?
-        /// The code of the error, in ``Kind/retry``, ``Kind/stillWaiting``, ``Kind/refused``, ``Kind/renewalFailed``, ``Kind/lost`` and some events
-        /// of runs; nil in all other events. It distinguishes ordinary contention (`heldByAnother`) from an outage (`unavailable`).
+        /// The code of the error, in ``Kind/retry``, ``Kind/stillWaiting``, ``Kind/refused``, ``Kind/renewalFailed``,
+        /// ``Kind/lost`` and some events of runs; nil in all other events. The code distinguishes ordinary contention
+        /// (`heldByAnother`) from an outage (`unavailable`).
         public var code: RedlockError.Code?
 
         /// Creates an event with only a kind, for tests of code that reads events. Set the other properties as needed.
@@ -180,7 +193,7 @@ extension Redlock {
 }
 
 extension Redlock.Event: CustomStringConvertible {
-    /// One line for a log.
+    /// The event as one line of text for a log.
     public var description: String {
         let subject = [kind.rawValue.inWords, resource.map { "'\($0)'" }, node].compactMap { $0 }
         let fields: [(label: String, value: String?)] = [

@@ -1,14 +1,15 @@
 internal import RedlockPlatform
 
 extension Redlock {
-    /// The events of a client, for logs and metrics. The sequence ends after ``Redlock/shutdown()``. Iterate over it once.
+    /// The events of a client, for logs and metrics. The sequence ends after ``Redlock/shutdown()``. Iterate over it
+    /// once.
     ///
     /// A slow reader never delays a lock. If the buffer is full, the oldest event is dropped and counted.
     public struct Events: AsyncSequence, Sendable {
         fileprivate let stream: AsyncStream<Event>
         fileprivate let dropped: Locked<Int>
 
-        /// How many events were dropped so far, because they were not read in time.
+        /// The number of events dropped so far because they were not read in time.
         public var droppedCount: Int { dropped.withLock { $0 } }
 
         /// Returns the iterator.
@@ -18,13 +19,13 @@ extension Redlock {
     /// Returns a stream of future events. If called before the first lock request, the stream also includes the first
     /// 256 events since the client was created.
     ///
-    /// The first call ends the client's own logging of warnings and errors to standard error.
+    /// After the first call, the client no longer logs warnings and errors to standard error.
     ///
     /// ```swift
     /// for await event in redlock.events() where event.severity >= .info { print(event) }
     /// ```
     ///
-    /// - Parameter limit: How many unread events are kept; at least 1. Default 4,096.
+    /// - Parameter limit: The maximum number of unread events to buffer; at least 1. Default 4,096.
     public func events(bufferingNewest limit: Int = 4_096) -> Events {
         let (stream, continuation) = AsyncStream<Event>.makeStream(bufferingPolicy: .bufferingNewest(max(limit, 1)))
         let dropped = Locked(0)

@@ -3,31 +3,35 @@ internal import RedlockCore
 extension Redlock {
     /// The state of a client: whether it can acquire locks now, and its current load. For gauges and alerts.
     public struct Health: Hashable, Sendable {
-        /// How many nodes are in the list, or in both lists together.
+        /// The number of nodes. While nodes are being replaced, this includes both the old and the new list.
         public let nodes: Int
         /// The number of nodes that can vote: they are connected, are confirmed as the primary, accept writes, answer
         /// within 3 s, and have at most 3 s of quarantine left.
         public let voting: Int
-        /// How many votes a lock needs: more than half of the nodes.
+        /// The number of votes that a lock needs: more than half of the nodes.
         public let quorum: Int
-        /// The number of voting nodes that can fail without losing the quorum. After data loss, jobs may need every node to be available.
+        /// The number of voting nodes that can fail without losing the quorum. After data loss, jobs may need every
+        /// node to be available.
         public let spare: Int
-        /// Whether the voting nodes can grant a lock. It stays true in a short quarantine, because requests wait for its end.
+        /// Whether the voting nodes can grant a lock. Stays true during a short quarantine, because requests wait until
+        /// the quarantine ends.
         public let hasQuorum: Bool
-        /// How many leases are held.
+        /// The number of leases that this client holds.
         public let leases: Int
-        /// How many callers wait for a lock. A call of `lead` also counts while it pauses between two terms.
+        /// The number of callers that are waiting for a lock. Includes calls of `lead` that are sleeping between two
+        /// terms as leader.
         public let waiting: Int
         /// The number of releases waiting to be retried, because a node was unreachable or rejected them.
         public let owedReleases: Int
     }
 
-    /// The state of this client now.
+    /// The current state of this client.
     ///
     /// Reading this property sends a no-op write to each connected node. That takes one round trip, and at most 3 s by
     /// default.
     ///
-    /// With ``Configuration/partitions``, the votes are those of the worst partition, and the first call connects all of them.
+    /// With ``Configuration/partitions``, the node counts are those of the worst partition, and the first read connects
+    /// all partitions.
     public var health: Health {
         get async {
             let all = await healthOfPartitions()
@@ -39,7 +43,7 @@ extension Redlock {
         }
     }
 
-    /// The commands of locks that this client has sent, to all nodes together.
+    /// The total number of lock commands that this client has sent to all nodes.
     package var commandsSent: Int {
         get async {
             var count = 0

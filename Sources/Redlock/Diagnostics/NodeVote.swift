@@ -1,7 +1,7 @@
 internal import RedlockCore
 
 extension Redlock {
-    /// The vote of one node in an outcome.
+    /// One node's response to a lock operation, as reported in errors and events.
     public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
         /// The kind of a vote.
         ///
@@ -9,7 +9,7 @@ extension Redlock {
         public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
             /// The name, as it appears in logs.
             public let rawValue: String
-            /// The name.
+            /// The name of the kind.
             public var description: String { rawValue }
 
             /// Creates a kind from its name.
@@ -19,28 +19,28 @@ extension Redlock {
 
             /// The node acquired, extended or deleted the key.
             public static let granted = Kind(rawValue: "granted")
-            /// The node acquired the key, but not with the proposed fencing token: it has seen a higher one.
+            /// The node set the key, but rejected the proposed fencing token because it has seen a higher token.
             public static let fencingTokenTooLow = Kind(rawValue: "fencingTokenTooLow")
             /// The node's key holds the owner ID of another client.
             public static let heldByAnother = Kind(rawValue: "heldByAnother")
             /// The node does not have the key, or no longer has it.
             public static let missing = Kind(rawValue: "missing")
-            /// The node had not responded when the other votes decided the outcome. If the lease is lost later, that
-            /// error includes the replies received since. After a process pause, `pending` means that the node has not
-            /// answered any command sent after the pause.
+            /// The node had not responded when the other votes decided the outcome. If the lease is lost later, the
+            /// `lost` error includes the replies that have arrived since then. After a process pause, `pending` means
+            /// that the node has not answered any command sent after the pause.
             public static let pending = Kind(rawValue: "pending")
             /// The node was not asked, because another task of this process holds the lock or is ahead in the queue.
             public static let notAsked = Kind(rawValue: "notAsked")
             /// The node did not answer within the node timeout.
             public static let timedOut = Kind(rawValue: "timedOut")
-            /// There is no connection to the node, or the connection ended before the node answered. The detail says why.
-            /// This is also the vote of a node that cannot grant locks to this client, such as a replica, a Sentinel, or a node
-            /// with too many clients.
+            /// There is no connection to the node, or the connection closed before the node answered.
+            /// ``NodeVote/detail`` gives the cause. This is also the vote of a node that cannot grant locks to this
+            /// client, such as a replica, a Sentinel, or a node with too many clients.
             public static let unreachable = Kind(rawValue: "unreachable")
             /// The node answered with an error.
             public static let errorReply = Kind(rawValue: "errorReply")
-            /// The node is in quarantine for a while, because it may have lost locks that it granted. The detail
-            /// says why.
+            /// The node is temporarily in quarantine, because it may have lost locks that it granted.
+            /// ``NodeVote/detail`` gives the cause.
             public static let quarantined = Kind(rawValue: "quarantined")
             /// The node was not asked, because it is the same server as another node in the list. The detail names that
             /// node.
@@ -56,10 +56,11 @@ extension Redlock {
         /// Details of the vote, or nil:
         ///
         /// - After a failure: the error of the server or of the system.
-        /// - If this request did not get the vote itself: which task of this process is ahead.
-        /// - For a `pending` vote, after a process pause: a note that the node has not answered since.
+        /// - If the request was blocked within this process: a note that another task holds the lock or is ahead in the
+        ///   queue.
+        /// - For a `pending` vote after a process pause: a note that the node has not answered since the pause.
         public let detail: String?
-        /// How much of the quarantine was left at the time of a `quarantined` vote; nil for other kinds.
+        /// The remaining quarantine time when a `quarantined` vote was made; nil for other kinds.
         public let quarantineEndsIn: Duration?
 
         /// Creates a vote as the library reports it, for tests of code that reads votes.
@@ -70,7 +71,7 @@ extension Redlock {
             self.quarantineEndsIn = quarantineEndsIn
         }
 
-        /// One line: `10.0.0.1:6379: OOM command not allowed …`.
+        /// The vote as one line of text, such as `10.0.0.1:6379: OOM command not allowed …`.
         public var description: String { "\(node): \(text)" }
 
         package var text: String {
@@ -82,7 +83,8 @@ extension Redlock {
 }
 
 extension [Redlock.NodeVote] {
-    /// The nodes that failed, grouped by their reason: ` (a, b: Connection refused; c: timed out)`. Empty if none did.
+    /// A list of the failed nodes, grouped by reason: ` (a, b: Connection refused; c: timed out)`. Empty if no node
+    /// failed.
     package var failuresText: String {
         let failures = filter { [.timedOut, .unreachable, .errorReply, .quarantined, .sameServer].contains($0.kind) }
         let groups = Dictionary(grouping: failures, by: \.text).map { reason, votes in
@@ -93,14 +95,16 @@ extension [Redlock.NodeVote] {
 }
 
 extension String {
-    /// A code for people: `timedOut` becomes `timed out`.
+    /// The camel-case string as separate words: `timedOut` becomes `timed out`.
     package var inWords: String { map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined() }
 }
 
 extension Redlock.NodeVote {
+    /// Converts a vote of the engine to a public vote.
+    ///
     /// - Parameters:
-    ///   - detail: The detail for a vote that has none of its own.
-    ///   - name: Returns the endpoint of another node of the list.
+    ///   - detail: The detail text to use if the vote has no detail of its own.
+    ///   - name: Returns the endpoint of the node with the given index.
     init(_ vote: Vote, node: String, detail: String? = nil, name: (Int) -> String) {
         let ownDetail: String?
         self.node = node

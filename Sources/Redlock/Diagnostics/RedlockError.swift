@@ -2,13 +2,14 @@ internal import RedlockPlatform
 
 /// An error that explains why a lock could not be acquired or was lost, including each node's vote.
 ///
-/// Catch one kind by its name: `catch RedlockError.heldByAnother`. The text of an error contains no owner IDs and no passwords.
+/// Catch one kind by its name: `catch RedlockError.heldByAnother`. The text of an error contains no owner IDs and no
+/// passwords.
 public struct RedlockError: Error, Hashable, Sendable {
     /// The kinds of errors. More may be added, so a `switch` over them needs a default.
     public struct Code: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         /// The name, as it appears in logs.
         public let rawValue: String
-        /// The name.
+        /// The name of the code.
         public var description: String { rawValue }
 
         /// Creates a code from its name.
@@ -16,15 +17,18 @@ public struct RedlockError: Error, Hashable, Sendable {
             self.rawValue = rawValue
         }
 
-        /// The lock was still held, or reserved for an earlier waiter, when the wait timed out. If the holder is this process, the message says so.
+        /// The lock was still held, or reserved for an earlier waiter, when the wait timed out. If the holder is this
+        /// process, the message says so.
         public static let heldByAnother = Code(rawValue: "heldByAnother")
-        /// The calling task holds the lock already: it runs in the body of ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``
-        /// for the same resource. Waiting would deadlock.
+        /// The calling task holds the lock already: it runs in the body of
+        /// ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` for the same resource. Waiting would
+        /// deadlock.
         public static let alreadyHeld = Code(rawValue: "alreadyHeld")
         /// No quorum of nodes was available before the wait timed out.
         public static let unavailable = Code(rawValue: "unavailable")
-        /// Too many nodes reject this client's user, password, permissions, database or TLS settings. A waiting call fails immediately, or
-        /// after 30 s if the settings have worked before. If the password can change while the client runs, calls wait instead.
+        /// Too many nodes reject this client's user, password, permissions, database or TLS settings. A call fails with
+        /// this code immediately, or after 30 s if the settings have worked before. The exception is a client whose
+        /// password can change at run time: its calls keep waiting.
         public static let accessDenied = Code(rawValue: "accessDenied")
         /// The lease expired before the acquisition or extension completed.
         public static let expired = Code(rawValue: "expired")
@@ -33,7 +37,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let lost = Code(rawValue: "lost")
         /// No quorum extended the lease. The lease stays valid until its previous expiry.
         public static let notExtended = Code(rawValue: "notExtended")
-        /// The task was cancelled. Only in events: the caller gets `CancellationError`.
+        /// The task was cancelled. This code appears only in events; the caller gets `CancellationError`.
         package static let cancelled = Code(rawValue: "cancelled")
         /// The run succeeded, but no quorum recorded the success, so it may run again.
         public static let notRecorded = Code(rawValue: "notRecorded")
@@ -51,7 +55,8 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let system = Code(rawValue: "system")
     }
 
-    /// On the heap, because each lease and each request has room for an error, and few get one.
+    /// The error's fields are boxed on the heap to keep `RedlockError` small. Every lease and request has space for an
+    /// error, but few need it.
     private indirect enum Storage: Hashable, Sendable {
         case parts(Parts)
     }
@@ -65,7 +70,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         var body = Body()
     }
 
-    /// Errors in general cannot be compared, so all values of this type are equal.
+    /// A wrapper that excludes the body's result from `==` and hashing, because `any Error` is not `Equatable`.
     private struct Body: Hashable, Sendable {
         var result: Result<Void, any Error>?
 
@@ -86,16 +91,17 @@ public struct RedlockError: Error, Hashable, Sendable {
 
     /// The kind of the error.
     public var code: Code { parts.code }
-    /// What happened, in a sentence.
+    /// A sentence that describes the error.
     public var message: String { parts.message }
     /// The resource; nil if the error is not about a resource.
     public var resource: Redlock.Resource? { parts.resource }
     /// The vote of each node; empty if no node was asked.
     public var votes: [Redlock.NodeVote] { parts.votes }
-    /// How the body of the call that throws this error has ended: `success` if it returned, and otherwise the error that it threw, which may be
-    /// that of a nested lock. Nil if the body did not start. `==` ignores it.
+    /// The outcome of the body of the call that threw this error: `success` if the body returned, and otherwise the
+    /// body's error, which may come from a nested lock. Nil if the body did not start. `==` ignores this property.
     ///
-    /// With `lost` and `shutDown`, it tells a charge that was committed from one that was declined or cancelled.
+    /// After `lost` or `shutDown`, use this property to find out whether the work completed, for example whether a
+    /// payment was committed, or was declined or cancelled.
     public var bodyResult: Result<Void, any Error>? {
         get { parts.body.result }
         set { parts.body.result = newValue }
@@ -112,7 +118,8 @@ public struct RedlockError: Error, Hashable, Sendable {
         storage = .parts(Parts(code: code, message: message, resource: resource, votes: votes))
     }
 
-    /// This error, to be thrown in place of what a body returned or threw.
+    /// Returns a copy of this error with ``bodyResult`` set to `result`. The locking call throws the copy instead of
+    /// passing on the body's own value or error.
     func replacing(_ result: Result<some Any, any Error>?) -> RedlockError {
         var error = self
         error.bodyResult = result?.map { _ in }
@@ -128,7 +135,8 @@ extension RedlockError: CustomStringConvertible {
     private var bodyText: String {
         switch bodyResult {
         case .success: "; the body had returned"
-        // A body that stops because of this error adds nothing to it.
+        // Do not mention a `CancellationError` from the body, or a rethrow of this same error. Both are only
+        // consequences of this error.
         case nil, .failure(is CancellationError): ""
         case .failure(let error): error as? RedlockError == self ? "" : "; the body threw: \("\(error)".excerpt())"
         }

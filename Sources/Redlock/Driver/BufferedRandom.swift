@@ -1,11 +1,13 @@
 internal import RedlockPlatform
 
-/// The system's random numbers, read 32 at a time. Without the buffer, each owner ID costs three system calls.
+/// A generator that reads the system's random numbers 32 at a time. Without the buffer, each owner ID costs three
+/// system calls.
 ///
-/// Two processes must never draw the same owner ID. So the event loop discards the buffer before it sleeps: the clones of a memory
-/// snapshot would share what is left. The child of a `fork` does not have the loop's thread.
+/// Two processes must never generate the same owner ID. If a process is cloned from a memory snapshot, all clones get
+/// the same buffered numbers. To avoid that, the event loop discards the buffer before it sleeps. A `fork` is safe,
+/// because only the loop's thread uses the buffer, and the child process does not have that thread.
 final class BufferedRandom: RandomNumberGenerator {
-    /// `fillWithRandomBytes` gives at most 256 bytes.
+    /// The buffer holds 256 bytes, the most that one call of `fillWithRandomBytes` can fill.
     private var numbers = [UInt64](repeating: 0, count: 32)
     private var unused = 0
 

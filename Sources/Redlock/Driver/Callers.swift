@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// The recipient of the answers about a lock: the request until the lock is granted, and then the lease.
+/// The recipient of the engine's answers about one session: the request until the lock is granted, and then the lease.
 struct Caller {
     fileprivate enum Recipient {
         case request(LockRequest)
@@ -8,7 +8,7 @@ struct Caller {
     }
 
     let resource: Resource
-    /// Counts the requests of this instance.
+    /// The sequence number of the request within this driver, from 1. Events report it as `request`.
     let number: Int
     fileprivate var recipient: Recipient
 
@@ -16,17 +16,19 @@ struct Caller {
     var lease: LeaseState? { if case .lease(let lease) = recipient { lease } else { nil } }
 }
 
-/// The callers of all locks, by the locks' indices.
+/// The caller of each session, stored in an array by session index.
 struct Callers {
     private struct Entry {
-        /// The generation of the caller's lock.
+        /// The generation of the session ID. Indices are reused, so this field detects a stale ID.
         var generation: UInt32 = 0
         var recipient: Caller?
-        /// Why a request without a deadline has been refused, since it last found a holder.
+        /// The refusal reasons that were already reported in `stillWaiting` events. Cleared when an attempt finds the
+        /// lock held by another client.
         var reasons: Set<String> = []
     }
 
-    /// The most reasons that are remembered for one request. A server's error texts may differ each time.
+    /// The maximum number of refusal reasons stored for one request. A limit is needed because a server's error text
+    /// may differ each time.
     static let reasonsPerRequest = 16
 
     private var entries: [Entry] = []
@@ -36,7 +38,7 @@ struct Callers {
         index(of: session).flatMap { entries[$0].recipient }
     }
 
-    /// The lease of a lock, without a copy of its caller.
+    /// Returns the lease of a session. Unlike the subscript, this function does not copy the ``Caller``.
     func lease(of session: SessionID) -> LeaseState? {
         index(of: session).flatMap { entries[$0].recipient?.lease }
     }
@@ -48,14 +50,16 @@ struct Callers {
         entries[Int(session.index)] = Entry(generation: session.generation, recipient: recipient)
     }
 
-    /// Returns the request of a lock that is granted now; nil if the lock no longer exists.
+    /// Makes the lease the recipient for a session that was just granted. Returns the replaced request, or nil if the
+    /// session no longer exists.
     mutating func replaceRequest(of session: SessionID, by lease: LeaseState) -> LockRequest? {
         guard let index = index(of: session) else { return nil }
         defer { entries[index].recipient?.recipient = .lease(lease) }
         return entries[index].recipient?.request
     }
 
-    /// Returns whether any of the reasons is new. Beyond ``reasonsPerRequest``, none is.
+    /// Stores refusal reasons for a session, and returns whether any reason is new. Always returns false once
+    /// ``reasonsPerRequest`` reasons are stored.
     mutating func addReasons(_ reasons: [String], of session: SessionID) -> Bool {
         guard let index = index(of: session), entries[index].reasons.count < Self.reasonsPerRequest else {
             return false

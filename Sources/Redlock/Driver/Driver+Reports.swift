@@ -5,7 +5,9 @@ internal import RedlockCore
 extension Driver {
     func observe(_ event: Redlock.Event) { observers.tell(event) }
 
-    /// - Parameter parts: The parts of the engine that are due.
+    /// Creates the event for an internal error: the timer keeps firing, but the engine makes no progress.
+    ///
+    /// - Parameter parts: The names of the engine's components whose deadline has passed.
     func noProgress(_ parts: [String]) -> Redlock.Event {
         var event = Redlock.Event(kind: .noProgress)
         let due = parts.isEmpty ? "an unknown timer" : parts.joined(separator: ", ")
@@ -15,7 +17,8 @@ extension Driver {
         return event
     }
 
-    /// Starts a timer for a warning, unless the body of the lease has ended by then. Any thread may call it.
+    /// Starts a timer that reports a `stillRunning` warning after `delay`, unless the lease's body has finished by
+    /// then. Can be called from any thread.
     @discardableResult
     func warnIfBodyRuns(under session: SessionID, after delay: Nanoseconds, reason: String) -> Sleep {
         let timer = Sleep(until: clock.now() + delay, isInterruptible: false) { [self] in
@@ -42,7 +45,10 @@ extension Driver {
         observe(event)
     }
 
-    /// Returns nil unless the refusal has a new reason, other than a holder. Another program's key may be no lock, and stay forever.
+    /// Returns a `stillWaiting` event if the refusal has a reason that was not reported yet; otherwise nil.
+    ///
+    /// Waiting for another client's lock is normal, and is not reported. Waiting for a key that is not in this
+    /// library's format is reported, because that key may not be a lock and may never expire.
     private func stillWaiting(for session: SessionID, after refusal: Refusal) -> Redlock.Event? {
         guard refusal.reason != .heldByAnother || refusal.isForeign else {
             callers.forgetReasons(of: session)

@@ -3,10 +3,12 @@ internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// Runs the engine on real sockets and clocks: it passes inputs to the engine and carries out the engine's directives.
+/// The driver runs the engine on real sockets and clocks: it passes inputs to the engine and carries out the engine's
+/// directives.
 ///
-/// It holds no decision of the lock. Other threads only post messages. Everything else runs on the thread of the event loop, which is why the
-/// class may be `Sendable`. When that thread has ended, the posting threads take turns instead.
+/// The driver makes no locking decisions. Other threads only post messages, and everything else runs on the event
+/// loop's thread. This is why the class is safely `Sendable`. After the loop has stopped, the posting threads handle
+/// the messages themselves, one thread at a time.
 final class Driver: @unchecked Sendable {
     /// A request from another thread.
     enum Message: Sendable {
@@ -16,7 +18,7 @@ final class Driver: @unchecked Sendable {
         case detach(SessionID, ReplyPromise<Bool>)
         case extend(SessionID, Resource, Nanoseconds, ReplyPromise<Result<Instant, RedlockError>>)
         case release(SessionID)
-        /// The last reference to a lease is gone.
+        /// The lease was deallocated without being released.
         case drop(SessionID)
         case adminRequest(AdminRequest, ReplyPromise<[AdminRequest.Answers]>)
         case health(trial: [AdminRequest.Answers]?, ReplyPromise<Health>)
@@ -32,7 +34,8 @@ final class Driver: @unchecked Sendable {
         var isAcquire: Bool { if case .acquire = self { true } else { false } }
         var isRelease: Bool { if case .release = self { true } else { false } }
 
-        /// Whether it is posted by a `deinit`, a cancellation handler or a timer, and means nothing after the shutdown.
+        /// Whether the message can be discarded after the shutdown. Such messages come from a `deinit`, a cancellation
+        /// handler or a timer.
         var isNotice: Bool {
             switch self {
             case .drop, .cancel, .cancelSleep, .observersChanged, .shutdown(nil): true
@@ -47,8 +50,8 @@ final class Driver: @unchecked Sendable {
             }
         }
 
-        /// Whether the message reads or changes the engine by itself, so that the engine must first handle the inputs
-        /// of all earlier messages.
+        /// Whether handling the message accesses the engine directly. If so, the engine must first handle the inputs of
+        /// all earlier messages.
         var needsEngineUpToDate: Bool {
             switch self {
             case .health, .observersChanged, .afterEarlier: true
@@ -70,7 +73,7 @@ final class Driver: @unchecked Sendable {
     let candidates = Locked(0)
     let isShuttingDown = Locked(false)
     private let inbox: Locked<Inbox>
-    /// The nodes' names in messages.
+    /// The node names, as shown in errors and events.
     let nodes: [String]
     private let transport: any Transport
     private var engine: Engine
@@ -78,36 +81,42 @@ final class Driver: @unchecked Sendable {
     private let random = BufferedRandom()
     /// The inputs that the engine has not handled yet, in order.
     private var inputs: [Input] = []
-    /// The inbox's messages while they are handled; otherwise empty.
+    /// The messages taken from the inbox. Empty except while the driver is handling them.
     private var messages: [Message] = []
-    /// The engine's directives while they are carried out; otherwise empty.
+    /// The directives that the engine has returned. Empty except while the driver is carrying them out.
     private var directives: [Directive] = []
-    /// The time of the first batch since the last write.
+    /// The time when the engine first ran after the last flush; nil if it has not run since. Used to detect that
+    /// commands were flushed late (see `Limits.lateWrite`), in which case their node timeouts restart.
     private var unwrittenSince: Instant?
     var callers = Callers()
-    /// The callers of acquires and releases that the current batch has answered. They are resumed at its end.
+    /// The callers whose acquire or release has finished in the current batch of inputs. All are resumed together at
+    /// the end of the batch.
     private var answered: [Suspension] = []
     private var extensions: [ExtensionID: Extension] = [:]
     private var extensionCount: UInt64 = 0
     private var adminRequests: [AdminRequestID: ReplyPromise<[AdminRequest.Answers]>] = [:]
     private var adminRequestCount: UInt64 = 0
     private var detaching: [SessionID: ReplyPromise<Bool>] = [:]
-    /// The votes in flight. A broadcast enters the group once for each node that it asks, and each node leaves it with its answer, its
-    /// failure or its time-out. A quorum decides without waiting for the group. The shutdown needs all answers, and waits for it.
+    /// Counts the votes in flight, so that the shutdown can wait for all of them. Quorum decisions do not wait for this
+    /// group.
+    ///
+    /// A broadcast calls `enter()` once for each node that its command is sent to or queued for. `leave()` is called
+    /// when that node replies, fails or times out.
     private let votesInFlight = DispatchGroup()
     private var awaitsVotes = false
-    /// Held by whoever handles messages after the loop has stopped.
+    /// After the loop has stopped, a thread must hold this mutex to handle messages.
     private let afterClose = Locked(())
     private var isStarted = false
     private var hasRequests = false
     private var isClosed = false
     private var sleeps = SleepTimers()
     private var progress = ProgressWatch()
-    /// Up to when the sockets had been read at this iteration's timer input; nil if it has none.
+    /// The time that was passed to `timerFired` in this loop iteration; nil if the timer has not fired. Used to check
+    /// that the engine makes progress.
     private var timerTime: Instant?
     private var shutdownWaiters: [Suspension] = []
 
-    /// - Parameter nodes: The nodes' names in messages, in the order of the links.
+    /// - Parameter nodes: The node names for errors and events, in the same order as the transport's nodes.
     init(
         _ transport: any Transport, nodes: [String], loop: EventLoop, policy: Policy, observers: Observers
     ) {
@@ -121,9 +130,9 @@ final class Driver: @unchecked Sendable {
         engine = Engine(policy, reportsSteps: observers.wantSteps)
     }
 
-    /// Starts the loop and dials the nodes. The loop keeps the driver alive until it is shut down.
+    /// Starts the event loop and dials the nodes. The loop retains the driver until the shutdown.
     ///
-    /// - Parameter connectingOnDemand: Whether to dial only when a message needs the nodes.
+    /// - Parameter connectingOnDemand: Whether to delay dialling until a message needs the nodes.
     func start(connectingOnDemand: Bool = false) throws(EventLoop.SystemError) {
         try loop.start(
             onTimer: { self.timerFired(receivedUntil: Instant(nanoseconds: self.loop.servedAt)) },
@@ -140,14 +149,16 @@ final class Driver: @unchecked Sendable {
         if !exchange(&isStarted, with: true) { handle(.start) }
     }
 
-    /// Posts a message, from any thread. Messages that arrive together are handled together, with one write for each node.
+    /// Posts a message to the driver. Can be called from any thread. Messages that arrive together are handled as one
+    /// batch, with one socket write for each node.
     func post(_ message: Message) {
         let (isClosed, isDue) = inbox.withLock { ($0.isClosed, !($0.isClosed && message.isNotice) && $0.add(message)) }
         guard isDue else { return }
         if isClosed { afterClose.withLock { _ in iterate() } } else { loop.wakeNow() }
     }
 
-    /// Call it when the caller of an acquire or a release has its answer; see ``Inbox``.
+    /// Tells the inbox that a task is running again after its acquire or release. To batch messages, the ``Inbox``
+    /// delays them until all resumed tasks have called this function, or until ``Inbox/gatheringTime`` has passed.
     func callerContinues() {
         if inbox.withLock({ $0.countCaller() }) { loop.wakeNow() }
     }
@@ -173,7 +184,7 @@ extension Driver {
         handleInputs()
     }
 
-    /// Returns the engine's input for a message; nil if it has none.
+    /// Handles a message, and returns the resulting input for the engine; nil if the message needs no input.
     private func input(for message: Message) -> Input? {
         switch message {
         case .acquire(let request, let resource, let details):
@@ -228,12 +239,14 @@ extension Driver {
 
     private func health(trial: [AdminRequest.Answers]?) -> RedlockCore.Health {
         var health = engine.health(at: clock.now(), trial: trial)
-        // Between two terms, a call of `lead` has neither a lease nor a request. It counts as waiting.
+        // Count every call of `lead` that holds no lease as waiting. The engine's own count can be too low: between two
+        // terms as leader, such a call sleeps and has no session in the engine.
         health.waiting = max(health.waiting, candidates.withLock { $0 } - health.leases)
         return health
     }
 
-    /// Returns the request's ID in the engine; nil if it is refused at once.
+    /// Creates a session for the request and returns the session ID. Fails the request and returns nil if it was
+    /// already cancelled, or if no session ID is free.
     private func begin(_ request: LockRequest, of resource: Resource) -> SessionID? {
         if !exchange(&hasRequests, with: true) {
             observers.stopKeepingEarlyEvents()
@@ -266,13 +279,13 @@ extension Driver {
         handleInputs()
     }
 
-    /// Passes the inputs that arrived together to the engine, and then the inputs that follow from them.
+    /// Passes all pending inputs to the engine and carries out the directives. Repeats until no inputs are left.
     ///
     /// The engine handles all inputs before the first directive is carried out. This is faster than one input at a
-    /// time: each of the two halves fits into the processor's instruction cache.
+    /// time, because the code of each phase fits into the processor's instruction cache.
     ///
-    /// Carrying out a directive can cause another input at once (a connection that is refused immediately). That
-    /// input waits until the directives before it are done.
+    /// Carrying out a directive can produce another input immediately, for example if a connection is refused. That
+    /// input is queued until the current directives are done.
     private func handleInputs() {
         let isCarryingOutDirectives = !directives.isEmpty
         guard !isCarryingOutDirectives else { return }
@@ -289,21 +302,23 @@ extension Driver {
     }
 
     private func resumeAnswered() {
-        // A manual clock stands still, so the inbox would wait forever for these callers' next messages.
+        // Tell the inbox to batch the next messages of these callers: it holds messages back until all callers have
+        // run, or until a timeout. Do not batch with a test's manual clock, because the timeout might never expire.
         if !clock.isManual { inbox.withLock { $0.expect(callers: answered.count, at: clock.now()) } }
         for caller in answered { caller.resume() }
         answered.empty()
     }
 
-    /// Sends the gathered bytes, and sets the timer.
+    /// Flushes the transport's buffered commands, and sets the loop's timer to the next deadline.
     private func endIteration() {
         guard !isClosed else { return }
         transport.flush()
         if let start = unwrittenSince.take(), !clock.isManual, clock.now() - start >= Limits.lateWrite {
             engine.recordLateWrite(batchesSince: start, at: clock.now())
         }
-        // The loop asks the group, without blocking: `notify` would start Dispatch's thread pool, which ends the process if
-        // the system refuses it a descriptor. Only this loop leaves the group, so it cannot miss the last vote.
+        // Check whether all votes have finished by polling the dispatch group. `notify` would start Dispatch's thread
+        // pool, which aborts the process if no file descriptor is available. Polling cannot miss the last vote, because
+        // only this event loop calls `leave()`.
         if awaitsVotes, votesInFlight.wait(timeout: .now()) == .success {
             awaitsVotes = false
             loop.perform { self.handle(.votesEnded) }
@@ -330,7 +345,8 @@ extension Driver {
             case .subscriptions: transport.listen(node, handler(node, id: id))
             }
         case .endDial(let node, let id):
-            // An orderly end, because servers log a reset.
+            // Close the connection gracefully. Discarding unsent data would cause a TCP reset, which servers write to
+            // their logs.
             disconnect(node, id: id, discardUnsent: false)
         case .select(let node, let id):
             transport.select(node, id: id)
@@ -450,14 +466,16 @@ extension Driver {
         return zip(refusal.votes, nodes.indices).map { nodeVote($0, of: $1, detail: refusal.detail(of: $0)) }
     }
 
-    /// - Parameter pause: How long this process did not run; nil if that did not matter.
+    /// Converts the engine's votes to public votes, one for each node.
+    ///
+    /// - Parameter pause: How long this process was paused; nil if no pause affected the votes.
     func votes(_ votes: [Vote], after pause: Nanoseconds? = nil) -> [NodeVote] {
         zip(votes, nodes.indices).map { vote, node in
             nodeVote(vote, of: node, detail: pause != nil && vote == .pending ? "no answer since the pause" : nil)
         }
     }
 
-    /// - Parameter detail: The detail for a vote that has none of its own.
+    /// - Parameter detail: The detail text to use if the vote has no detail of its own.
     func nodeVote(_ vote: Vote, of node: Int, detail: String? = nil) -> NodeVote {
         NodeVote(vote, node: nodes[node], detail: detail) { nodes[$0] }
     }
@@ -479,15 +497,17 @@ extension Driver {
         return .shutdown
     }
 
-    /// Stops the loop. Closing the connections has ended all votes.
+    /// Closes the transport and stops the event loop. No votes are in flight by now, because the engine has closed all
+    /// connections.
     private func close() {
         loop.perform { [self] in
             afterClose.withLock { _ in
-                // From here on, a thread that posts a message answers it itself. The last `iterate` answers those posted before.
+                // From here on, a thread that posts a message also handles it. The `iterate` call below handles the
+                // messages that were posted earlier.
                 isClosed = true
                 inbox.withLock { $0.close() }
                 sleeps.close()
-                // Their handlers hold this driver.
+                // Close the transport to break a retain cycle: the handlers of its connections retain this driver.
                 transport.close()
                 loop.stop()
                 observers.detach(self)

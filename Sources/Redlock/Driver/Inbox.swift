@@ -1,27 +1,34 @@
 internal import RedlockCore
 
-/// The messages for the next iteration of the loop. Keep it under a mutex.
+/// The queue of messages for the next iteration of the event loop. Access must be protected by a mutex.
 ///
-/// A node's work for a write hardly depends on the number of commands in it. Callers that get their answers together continue one
-/// after the other, and each would cause a write of its own. So messages gather until all of these callers have continued.
+/// The inbox batches messages, because one socket write with many commands costs a node little more than a write with
+/// one command. When the driver resumes several tasks together, they post their next messages one after the other, and
+/// each message would cause a separate write. So the inbox holds messages back until all of these tasks have run.
 struct Inbox {
-    /// How long messages gather at most. A caller may be waiting for a busy actor, or for a thread.
+    /// The maximum time that messages are held back. A limit is needed because a resumed task may be waiting for a busy
+    /// actor, or for a thread.
     static let gatheringTime = Nanoseconds.milliseconds(1)
-    /// If so many messages have gathered, the last caller is expected to post one too.
+    /// The inbox size at which a batch waits for one more message. Normally the event loop is woken as soon as the last
+    /// resumed task starts to run. With this many messages queued, the loop is woken later, by the message that this
+    /// task will probably post.
     static let manyMessages = 16
-    /// So many messages go out without waiting for more, so that a node works while the other callers continue.
+    /// The batch size limit, per node. The inbox hands over a full batch without waiting for more tasks to post
+    /// messages, so that the nodes can work while those tasks run.
     static let messagesPerWave = 32
 
-    /// A wave costs one write for each node, so it grows with their number.
+    /// The number of queued messages that forces a flush. A flush costs one write for each node, so the threshold grows
+    /// with the number of nodes.
     private let waveSize: Int
-    /// The loop has no thread any more. After this, only the posting thread drains the inbox.
+    /// Whether the event loop has stopped. From then on, the thread that posts a message also drains the inbox.
     private(set) var isClosed = false
     private var messages: [Driver.Message] = []
-    /// The acquires after all of ``messages``. Releases overtake them, because releases that follow each other become one script.
+    /// The queued acquire messages, which are handled after ``messages``. They are kept separate so that no acquire
+    /// comes between two releases, because consecutive releases can be sent as one script call.
     private var acquires: [Driver.Message] = []
-    /// Callers that were resumed together and have not continued.
+    /// The number of callers that were resumed together and have not run yet.
     private var resumed = 0
-    /// When ``take(at:into:)`` must be called; nil unless messages gather.
+    /// The time by which ``take(at:into:)`` must be called; nil if messages are not being held back.
     private(set) var deadline: Instant?
 
     init(nodes: Int = 1) { waveSize = Self.messagesPerWave * nodes }
@@ -39,21 +46,22 @@ struct Inbox {
         return resumed == 0 || count == waveSize
     }
 
-    /// Notes that so many callers are about to be resumed. A single caller does not start a gathering.
+    /// Records that `count` callers are about to be resumed, so that messages are delayed until those callers have run.
+    /// Does nothing for a single caller, unless the inbox is already waiting for others.
     mutating func expect(callers count: Int, at now: @autoclosure () -> Instant) {
         guard !isClosed, count > 1 || resumed > 0 else { return }
         if deadline == nil { deadline = now() + Self.gatheringTime }
         resumed += count
     }
 
-    /// Notes that a caller continues. Returns whether the messages must be handled now.
+    /// Records that a resumed caller is running again. Returns whether the messages must be handled now.
     mutating func countCaller() -> Bool {
         guard resumed > 0 else { return false }
         resumed -= 1
         return resumed == 0 && (1..<Self.manyMessages).contains(count)
     }
 
-    /// Moves the messages to `taken`, which must be empty; none while they gather.
+    /// Moves all messages to `taken`, which must be empty. Moves nothing while messages are being held back.
     mutating func take(at now: @autoclosure () -> Instant, into taken: inout [Driver.Message]) {
         if resumed > 0, let deadline, now() < deadline {
             guard count >= waveSize else { return }

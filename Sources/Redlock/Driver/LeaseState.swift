@@ -1,19 +1,21 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// The state of a lease that the lease and the driver share. The driver keeps it while the lock exists,
-/// even after the last reference to the lease is gone. Copies share one state.
+/// The state that a ``Lease`` object shares with the driver. The driver keeps the state until the session ends, even if
+/// the lease is deallocated earlier. Copies of this struct refer to the same state.
 struct LeaseState: Sendable {
     struct Values {
         var validUntil: Instant
-        /// Nil while nobody waits on the lease.
+        /// The error with which the lease was lost, and the tasks and handlers that wait on the lease. Allocated on
+        /// first use.
         fileprivate var storedWatchers: Watchers?
-        /// Zero for none.
+        /// The fencing token; zero if the lease has none.
         let fencingToken: Int64
         let session: SessionID
         let mode: Mode
         fileprivate let ownerID: OwnerID
-        /// The lease may be over, and is being checked. It is not valid until it is extended.
+        /// Whether the lease may have expired because the wall clock jumped ahead. The lease is then invalid until a
+        /// renewal succeeds. That renewal is called the check.
         var needsCheck = false
         var isReleased = false
         var releaseBegun = false
@@ -43,14 +45,15 @@ struct LeaseState: Sendable {
         }
     }
 
-    /// The loss of a lease, and the tasks and handlers that wait on it. Created at first use, because many leases have none.
+    /// The error with which a lease was lost, and the tasks and handlers that wait on the lease. Allocated on first
+    /// use, because many leases need none of these.
     fileprivate final class Watchers {
         var loss: RedlockError?
-        /// Callers that are resumed when the release has ended.
+        /// The callers to resume when the release has finished.
         var releasing: [Suspension] = []
-        /// Callers that are resumed when the check of the lease has ended.
+        /// The callers that wait for the renewal that checks the lease after a clock jump; see ``Values/needsCheck``.
         var awaitingCheck: [Suspension] = []
-        /// Keyed by ID, so that one is removed in constant time.
+        /// The loss handlers, keyed by ID so that removal takes constant time.
         var lossHandlers: [UInt64: LossHandler] = [:]
         var lossHandlerCount: UInt64 = 0
     }
@@ -78,8 +81,10 @@ struct LeaseState: Sendable {
 // MARK: - Losses
 
 extension LeaseState {
-    /// Calls a handler once: with the loss, or with nil at the release. If either has already happened, it is called
-    /// at once. It may run on the event loop, so it must run no code of the user: see ``Lease/cancelAtLoss(_:)``.
+    /// Registers a handler that is called once: with the error if the lease is lost, or with nil when the release
+    /// begins. If either has already happened, the handler is called immediately.
+    ///
+    /// The handler may run on the event loop, so it must not run user code: see ``Lease/cancelAtLoss(_:)``.
     @discardableResult
     func onLoss(_ handler: @escaping LossHandler) -> UInt64 {
         let (id, outcome): (UInt64, RedlockError??) = withLock { state in
@@ -99,8 +104,8 @@ extension LeaseState {
 }
 
 extension LeaseState {
-    /// Resumes the caller when the check of the lease has ended. Returns false, and does not resume the caller, if it
-    /// needs no check.
+    /// Registers the caller to be resumed when the pending check of the lease has finished (see ``Values/needsCheck``).
+    /// Returns false if no check is pending; the caller is then not resumed.
     func awaitCheck(_ caller: Suspension) -> Bool {
         withLock { state in
             if state.needsCheck { state.watchers().awaitingCheck.append(caller) }
@@ -113,13 +118,14 @@ extension LeaseState {
 
 extension LeaseState {
     enum Release {
-        /// The release must be posted to the driver.
+        /// This call started the release, so the caller must post the release message to the driver.
         case begun
         case underWay
         case over
     }
 
-    /// Begins the release. The caller is resumed at the end of the release, unless the release is already over.
+    /// Starts the release, and registers the caller to be resumed when the release finishes. If the result is `over`,
+    /// the caller is not resumed.
     func beginRelease(of caller: Suspension) -> Release {
         let (release, handlers): (Release, [LossHandler]) = withLock { state in
             if state.isReleased { return (.over, []) }
@@ -150,8 +156,11 @@ extension LeaseState {
         }
     }
 
-    /// Cancels the holder's body as for a loss, although the lease is still renewed. An earlier loss keeps its reason.
-    /// A check of the lease continues, because its result decides whether the work was protected.
+    /// Cancels the holder's body as if the lease were lost, but keeps renewing the lease. If the lease is already lost,
+    /// the earlier error is kept.
+    ///
+    /// Unlike a real loss, stepping down does not end a pending check (see ``Values/needsCheck``). The result of the
+    /// check is still needed to tell whether the lock protected the work.
     func stepDown(_ reason: RedlockError) {
         let handlers = withLock { state in
             let watchers = state.watchers()
@@ -170,7 +179,7 @@ extension LeaseState {
         for handler in handlers { handler(loss) }
     }
 
-    /// Returns the callers that wait for the release.
+    /// Marks the lease as released, and returns the callers that are waiting for the release.
     func recordRelease() -> [Suspension] {
         let (releasing, checking, handlers) = withLock { state in
             state.isReleased = true

@@ -1,14 +1,16 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// One call of `acquire`: it goes from the caller's task to the event loop and back. Copies share one state.
+/// One call of `acquire`, shared between the caller's task and the event loop. Copies of this struct refer to the same
+/// state.
 ///
-/// It is small, because very many may wait. State that only the engine needs is not kept here.
+/// Keep this type small, because very many requests may be waiting. State that only the engine needs belongs in the
+/// session.
 struct LockRequest: Sendable {
     typealias Outcome = Result<LeaseState, RedlockError>
 
     private struct State {
-        /// Under the mutex, for the reason that ``ReplyPromise`` gives.
+        /// The outcome is stored under the mutex, not passed through the continuation. ``ReplyPromise`` explains why.
         var outcome = AnswerState<Outcome>.empty
         var session: SessionID?
         var isCancelled = false
@@ -22,21 +24,21 @@ struct LockRequest: Sendable {
 // MARK: - From the caller's task
 
 extension LockRequest {
-    /// Resumes the caller when the request is finished. Call it once.
+    /// Registers the caller to be resumed when the request finishes. Must be called only once.
     func suspend(_ caller: Suspension) {
         let suspends = state.withLock { $0.outcome.suspend(caller) }
         if !suspends { caller.resumeHere() }
     }
 
-    /// Cancels the request. The task may be cancelled before it is suspended, and before the engine knows the
+    /// Cancels the request. This may happen before the task has suspended, and before the engine has received the
     /// request.
     func cancel(at driver: Driver) {
         state.withLock { $0.isCancelled = true }
         driver.post(.cancel(self))
     }
 
-    /// Returns the lease of a finished request. Call it exactly once, because only a
-    /// lease releases its lock.
+    /// Creates the `Lease` object for a finished request, or throws the request's error. Must be called exactly once,
+    /// because a granted lock is released through its `Lease`.
     func takeLease<Held: Lease>(
         _ type: Held.Type, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, driver: Driver
     ) throws(RedlockError) -> Held {
@@ -51,13 +53,13 @@ extension LockRequest {
 extension LockRequest {
     enum Beginning {
         case begun(SessionID)
-        /// The task was cancelled before the driver knew the request.
+        /// The task was cancelled before the driver received the request.
         case cancelled
-        /// All lock IDs are in use.
+        /// All session IDs are in use.
         case tooMany
     }
 
-    /// Begins the request under a lock ID that `makeID` makes.
+    /// Assigns the request a session ID from `makeID`, unless the request is already cancelled.
     func begin(as makeID: () -> SessionID?) -> Beginning {
         state.withLock { state in
             guard !state.isCancelled else { return .cancelled }
@@ -66,7 +68,7 @@ extension LockRequest {
         }
     }
 
-    /// Returns the caller to resume, if it is suspended already.
+    /// Stores the outcome. Returns the caller to resume, or nil if the caller has not suspended yet.
     func finish(_ outcome: Outcome) -> Suspension? {
         state.withLock { $0.outcome.fill(outcome) }
     }

@@ -1,16 +1,18 @@
 internal import RedlockCore
 
-// The texts of refusals and losses. Tests/Command/messages.txt shows the common ones as users see them.
+// The message texts for refused requests and lost leases. Tests/Command/messages.txt shows the common messages as
+// users see them.
 
 extension Refusal {
-    /// For the error. Of several resources, it names the one that is held.
+    /// Returns the message for a thrown error. If several resources were requested, the message names the resource that
+    /// is held.
     func message(on resource: Resource) -> String {
         guard reason == .heldByAnother else { return "could not acquire lock '\(resource)': \(message)" }
         let name = takenName.flatMap { resource.all.dropFirst(Int($0)).first } ?? resource
         return contention(for: "lock '\(name)'").adding(pause: pause)
     }
 
-    /// For events, which name the resource themselves.
+    /// The message for an event. The text omits the resource, because the event has a field for it.
     var message: String { cause.adding(pause: pause) }
 
     private func contention(for lock: String) -> String {
@@ -43,7 +45,7 @@ extension Refusal {
     static let overload =
         "the nodes cannot keep up with this process's request rate; check their latency, or reduce concurrency"
 
-    /// More about a vote that this request did not get itself.
+    /// Returns the detail text for a vote if the request was blocked by another request of this process; otherwise nil.
     func detail(of vote: Vote) -> String? {
         switch (ahead, vote) {
         case (.holder, .heldByAnother), (.holder, .notAsked): "this process already holds the lock"
@@ -67,7 +69,7 @@ extension Refusal.Reason {
 }
 
 extension [Vote] {
-    /// Why these votes make no quorum.
+    /// A short text that explains why these votes are not a quorum.
     fileprivate var summary: String {
         let failed = filter { if case .failed = $0 { true } else { false } }
         guard !failed.isEmpty else { return "too few nodes confirmed it" }
@@ -125,7 +127,7 @@ extension Loss.Reason {
         }
     }
 
-    /// Whether the nodes still keep other clients out until the lease's validity ends.
+    /// Whether the lease's keys are still on the nodes, so that other clients are excluded until the validity ends.
     var leavesKeysIntact: Bool { [.notExtended, .expired, .maximumHold, .shutDown].contains(self) }
 }
 
@@ -141,7 +143,7 @@ extension String {
 }
 
 extension Nanoseconds {
-    /// The length as text, rounded down: `310 ms`, `3.1 s`.
+    /// The duration as text, rounded down: `310 ms`, `3.1 s`.
     fileprivate var textRoundedDown: String {
         let milliseconds = count / 1_000_000
         guard milliseconds >= 1_000 else { return "\(milliseconds) ms" }

@@ -1,12 +1,12 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// The clock of the engine. It counts the nanoseconds of `ContinuousClock`, which includes the time that the machine
-/// is suspended.
+/// The engine's clock, in nanoseconds. Like `ContinuousClock`, this clock keeps running while the machine is suspended.
 struct MonotonicClock: Sendable {
     private let source: TimeSource
-    /// One moment on both clocks. The engine's clock is read second, so that an end of validity is never converted to
-    /// a later time.
+    /// The reference point for converting the engine's times to `ContinuousClock`. The initializer reads
+    /// `ContinuousClock` first and the engine's clock second, so a converted lease expiry can be slightly early, but
+    /// never late.
     private let origin: ContinuousClock.Instant
     private let originInstant: Instant
 
@@ -18,10 +18,11 @@ struct MonotonicClock: Sendable {
 
     func now() -> Instant { Instant(nanoseconds: source.nanoseconds) }
 
-    /// Whether a test moves the clock. Then a turn takes no time, even if the clock moves meanwhile.
+    /// Whether a test advances the clock manually. If so, the driver assumes that a loop iteration takes no time, even
+    /// if the test advances the clock meanwhile.
     var isManual: Bool { if case .manual = source { true } else { false } }
 
-    /// Microseconds since 1970, by the wall clock.
+    /// The wall-clock time, in microseconds since 1970.
     var wall: Int64 { source.wallMicroseconds }
     var wallMilliseconds: Int64 { wall / 1_000 }
 

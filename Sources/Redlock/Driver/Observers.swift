@@ -1,24 +1,27 @@
 internal import RedlockPlatform
 
-/// Who gets the events of one ``Redlock``. Any thread adds and removes observers, and the event loop calls them.
+/// The callbacks that receive the events of one ``Redlock``. Any thread may add and remove observers. The event loop
+/// calls them.
 ///
-/// Observers are code of this package, and never block. Users get ``Redlock/Events``. Until the first observer is added, warnings
-/// go to the ``WarningLog``.
+/// Observers are internal to this package, and never block. Users read ``Redlock/Events`` instead. Until the first
+/// observer is added, warnings are written to the ``WarningLog``.
 final class Observers: Sendable {
     typealias Observer = @Sendable (Redlock.Event) -> Void
 
-    /// The most events that are kept for observers that come before the first request.
+    /// The maximum number of events that are buffered before the first lock request. The buffered events are replayed
+    /// to each observer that is added during that time.
     static let earlyEvents = 256
 
     private struct State {
         var observers: [(id: Int, observer: Observer)]
         var count: Int
         var log: WarningLog?
-        /// The events so far, until there is a request for a lock.
+        /// The events so far, which are replayed to each new observer. Set to nil at the first lock request.
         var early: [Redlock.Event]?
-        /// The drivers that run. A weak reference would slow down every retain of a driver.
+        /// The running drivers. Weak references are avoided for speed: once an object has a weak reference, every
+        /// retain of that object is slower.
         var drivers: [Driver] = []
-        /// Called when the last driver has stopped; nil after that.
+        /// The callbacks to run when the last driver stops, by observer ID; nil after that.
         var endings: [Int: @Sendable () -> Void]? = [:]
     }
 
@@ -33,7 +36,8 @@ final class Observers: Sendable {
                 early: isUnobserved ? [] : nil))
     }
 
-    /// Whether the engines must report the ordinary steps of locks, which costs time.
+    /// Whether the engines must also report routine steps, such as attempts and votes. These reports cost time, so they
+    /// are off if nobody can receive them.
     var wantSteps: Bool { state.withLock { !$0.observers.isEmpty || $0.early != nil } }
 
     func attach(_ driver: Driver) { state.withLock { $0.drivers.append(driver) } }
@@ -46,6 +50,8 @@ final class Observers: Sendable {
         for ending in (endings ?? [:]).values { ending() }
     }
 
+    /// Adds an observer, and returns its ID for ``remove(_:)``.
+    ///
     /// - Parameter ending: Called after the last event, unless the observer was removed.
     func add(_ observer: @escaping Observer, ending: @escaping @Sendable () -> Void = {}) -> Int {
         let (id, isOver) = state.withLock { state in

@@ -1,13 +1,13 @@
 internal import RedlockPlatform
 
-/// One answer, usually from the event loop, and the task that waits for it.
+/// A one-shot promise: one task waits for one answer, which usually comes from the event loop.
 ///
-/// The answer is stored under a mutex, and not passed through the continuation. On Linux, the thread sanitizer does
-/// not see that events before a resume happen before the task continues.
+/// The answer is stored under a mutex, not passed through the continuation. Otherwise the thread sanitizer on Linux
+/// would report false races, because it does not treat resuming a continuation as synchronization.
 struct ReplyPromise<Value: Sendable>: Sendable {
     private let state = Locked(AnswerState<Value>.empty)
 
-    /// Calls `body`, which may cause the answer, and waits for the answer. Call it once.
+    /// Calls `body`, which typically sends the request, and waits for the answer. Must be called only once.
     func wait(_ body: () -> Void = {}) async -> Value {
         await Suspension.wait { caller in
             state.withLock { $0.suspend(caller) } ? body() : caller.resumeHere()
@@ -15,7 +15,7 @@ struct ReplyPromise<Value: Sendable>: Sendable {
         return state.withLock { $0.take() }
     }
 
-    /// Like ``wait(_:)``, but a cancellation of the task answers with `fallback`.
+    /// Waits like ``wait(_:)``, but returns the result of `fallback` if the task is cancelled.
     func waitCancellably(or fallback: @Sendable () -> Value, _ body: () -> Void = {}) async -> Value {
         await withTaskCancellationHandler {
             await wait(body)
@@ -25,24 +25,24 @@ struct ReplyPromise<Value: Sendable>: Sendable {
         }
     }
 
-    /// Answers the waiting task. Only the first answer counts.
+    /// Stores the answer and resumes the waiting task. Later answers are ignored.
     func answer(_ value: Value) {
         state.withLock { $0.fill(value) }?.resume()
     }
 }
 
-/// The state of one answer and its waiting task. Keep it under a mutex.
+/// The state machine for one answer and the task that waits for it. Access must be protected by a mutex.
 enum AnswerState<Value: Sendable>: Sendable {
-    /// Next state: `waiting` or `filled`.
+    /// No answer and no waiting task yet. The next state is `waiting` or `filled`.
     case empty
-    /// Next state: `filled`.
+    /// A task is waiting for the answer. The next state is `filled`.
     case waiting(Suspension)
-    /// Next state: `taken`.
+    /// The answer is stored. The next state is `taken`.
     case filled(Value)
     case taken
 
-    /// Stores the caller. Returns false if the answer is already there; then the caller of this function resumes the
-    /// task.
+    /// Stores the waiting task. Returns false if the answer is already stored; the calling code must then resume the
+    /// task itself.
     mutating func suspend(_ caller: Suspension) -> Bool {
         switch self {
         case .empty:
@@ -55,7 +55,8 @@ enum AnswerState<Value: Sendable>: Sendable {
         }
     }
 
-    /// Stores the answer, and returns the caller to resume. Only the first answer counts.
+    /// Stores the answer, and returns the waiting task, if any, for the calling code to resume. Later answers are
+    /// ignored.
     mutating func fill(_ value: Value) -> Suspension? {
         switch self {
         case .empty:

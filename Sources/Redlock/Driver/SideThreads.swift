@@ -1,28 +1,29 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// Runs jobs that may block, so that they do not block the event loop.
+/// A thread pool for work items that may block, so that they do not block the event loop. Swift's cooperative thread
+/// pool is not suitable, because it has only one thread per processor.
 ///
-/// Below the limit, one thread is outside of a job while a job waits. So there is a thread for each job that blocks, and
-/// quick jobs share a few. A thread ends when no job waits. The pool of tasks would not do: it has as many threads as
-/// processors.
+/// While work is queued, the pool starts a new thread whenever all threads are busy, up to ``maximumThreads``. So each
+/// blocking item gets its own thread, and quick items share a few threads. A thread exits when the queue is empty.
 final class SideThreads: Sendable {
     typealias Work = @Sendable () -> Void
     typealias Start = @Sendable (@escaping Work) throws(ThreadError) -> Void
 
-    /// The most threads at a time. Further jobs wait, in order.
+    /// The maximum number of threads. Further work items wait in FIFO order.
     static let maximumThreads = 16
 
     static let shared = SideThreads { work throws(ThreadError) in try startThread("redlock-cancel", work) }
 
     private struct State {
-        /// No job may be freed under the mutex, because that may run a `deinit` of the user.
+        /// The queued work items. Never deallocate an item while holding the mutex, because that may run a user's
+        /// `deinit`.
         var pending = Deque<Work>()
         var threads = 0
-        /// Threads that are starting, or are between two jobs.
+        /// The number of threads that are starting, or are between two work items.
         var free = 0
 
-        /// Returns whether the caller must start a thread, and counts that thread.
+        /// Returns whether the caller must start a new thread. If so, the new thread is already included in the counts.
         mutating func addsThread() -> Bool {
             guard !pending.isEmpty, free == 0, threads < maximumThreads else { return false }
             threads += 1
@@ -30,7 +31,8 @@ final class SideThreads: Sendable {
             return true
         }
 
-        /// Returns the oldest job for a free thread; nil if that thread must end.
+        /// Dequeues the oldest work item for a free thread. Returns nil if the queue is empty; the thread must then
+        /// exit.
         mutating func take() -> Work? {
             free -= 1
             if pending.isEmpty { threads -= 1 }
@@ -45,7 +47,8 @@ final class SideThreads: Sendable {
         self.start = start
     }
 
-    /// If the system refuses a thread, the job waits for one that runs. If none runs, it runs on the calling thread.
+    /// Runs `work` on a side thread. If a new thread cannot be created, the work waits for an existing thread. If there
+    /// is none, the work runs on the calling thread.
     func run(_ work: @escaping Work) {
         let addsThread = state.withLock { state in
             state.pending.append(work)
@@ -72,7 +75,8 @@ final class SideThreads: Sendable {
         while runNext() { state.withLock { $0.free += 1 } }
     }
 
-    /// Runs a job, and frees it before this thread counts as free. Returns false if no job waits.
+    /// Runs the next work item, and deallocates it before this thread is marked as free. Returns false if the queue is
+    /// empty.
     private func runNext() -> Bool {
         let (work, addsThread) = state.withLock { ($0.take(), $0.addsThread()) }
         if addsThread { addThread() }

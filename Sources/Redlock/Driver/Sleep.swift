@@ -1,14 +1,18 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// A wait that is not for a lock: between two terms of a leader, or for the next scheduled run.
+/// A timer that a task can wait for, for example between two terms of a leader, or until the next scheduled run.
 ///
-/// The driver times it, so that it follows the instance's clock, ends at a shutdown, and counts as waiting.
+/// Unlike `Task.sleep`, this timer runs in the driver. So it uses the client's clock, and ends when the client shuts
+/// down. In tests, the manual clock can also tell that the task is waiting.
 final class Sleep: Sendable {
     let end: Instant
-    /// Whether it ends at once in a task that is cancelled, and during a shutdown. The beginning of a shutdown ends every pause.
+    /// Whether the sleep ends when its task is cancelled.
+    ///
+    /// If true, the sleep also ends immediately if it starts during a shutdown. (Sleeps that started before the
+    /// shutdown always end, whatever this flag is.)
     let isInterruptible: Bool
-    /// Called on the event loop if the whole time has passed.
+    /// A callback that runs on the event loop when the timer expires. Not called if the sleep is interrupted.
     fileprivate let onExpiry: @Sendable () -> Void
     private let state = Locked(AnswerState<Void>.empty)
 
@@ -18,7 +22,8 @@ final class Sleep: Sendable {
         self.isInterruptible = isInterruptible
     }
 
-    /// Returns at the end of the pause, or when it is interrupted: by a shutdown, a cancellation or the end of the ``WaitScope``. Call it once.
+    /// Waits until the timer expires, or until the sleep is interrupted by a shutdown, by cancellation or by the end of
+    /// the ``WaitScope``. Must be called only once.
     func wait(on driver: Driver) async {
         driver.post(.sleep(self))
         await WaitScope.suspend(interrupt: { if self.isInterruptible { driver.post(.cancelSleep(self)) } }) { caller in
@@ -29,7 +34,7 @@ final class Sleep: Sendable {
     fileprivate func finish() { state.withLock { $0.fill(()) }?.resume() }
 }
 
-/// The pauses that a driver times.
+/// The running sleeps of one driver.
 struct SleepTimers {
     private var running = TimerHeap<Sleep>()
     private var isShuttingDown = false
@@ -61,13 +66,13 @@ struct SleepTimers {
         while let sleep = running.take(dueAt: .distantFuture) { sleep.finish() }
     }
 
-    /// Ends the pauses that run, and later ones that can be interrupted.
+    /// Ends all running sleeps. From now on, a new sleep ends immediately if it is interruptible.
     mutating func shutDown() {
         isShuttingDown = true
         interruptAll()
     }
 
-    /// Ends all pauses, and later ones at once.
+    /// Ends all running sleeps. From now on, every new sleep ends immediately.
     mutating func close() {
         isClosed = true
         interruptAll()

@@ -1,13 +1,13 @@
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// A task that is suspended, and is resumed exactly once.
+/// A handle to a suspended task. The task must be resumed exactly once.
 struct Suspension: Sendable {
     private let continuation: CheckedContinuation<Void, Never>
     private let isCancelled: Locked<Bool>
     private let paced: PacedTask?
 
-    /// Suspends the task until the `Suspension` that `body` gets is resumed. A cancellation does not end the wait.
+    /// Suspends the task, and passes `body` the handle that resumes it. Cancellation does not end the wait.
     ///
     /// - Parameter onCancel: Called if the task is cancelled.
     static func wait(onCancel: @Sendable () -> Void = {}, _ body: (Suspension) -> Void) async {
@@ -24,8 +24,10 @@ struct Suspension: Sendable {
         }
     }
 
-    /// Resumes the task. If it is cancelled, a side thread does that: the user's cancellation handlers may still run, and the runtime
-    /// makes the resuming thread wait for them.
+    /// Resumes the task. The event loop must use this function, not ``resumeHere()``.
+    ///
+    /// A cancelled task is resumed from a side thread, because the user's cancellation handlers may still be running,
+    /// and the Swift runtime blocks the resuming thread until they finish.
     func resume() {
         paced?.resume()
         if isCancelled.withLock({ $0 }) {
@@ -35,7 +37,8 @@ struct Suspension: Sendable {
         }
     }
 
-    /// Only for the task itself and its cancellation handlers, never for the event loop.
+    /// Resumes the task from the current thread. Call this only from the task itself or its cancellation handlers,
+    /// never from the event loop.
     func resumeHere() {
         paced?.resume()
         continuation.resume()

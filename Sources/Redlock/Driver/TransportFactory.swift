@@ -9,9 +9,10 @@ internal import RedlockSQL
 internal import RedlockEtcd
 #endif
 
-/// Makes the links to the nodes of a lock, by their stores.
+/// Creates the transport for a list of nodes, according to each node's store (Redis, SQL or etcd).
 package enum TransportFactory {
-    /// Loads what a node needs from the disk, because the event loop must not. Returns why that has failed.
+    /// Loads the client library of a SQL or etcd node, and an etcd node's certificates, in advance, because the event
+    /// loop must not block on disk I/O. Returns an error message, or nil on success.
     static func prepare(_ address: NodeAddress) -> String? {
         #if Etcd
         if address.store == .etcd { return EtcdTransport.prepare(address) }
@@ -23,7 +24,8 @@ package enum TransportFactory {
         #endif
     }
 
-    /// The links of a client, whose credentials may change.
+    /// Creates the transport for a client. If credentials can change at run time, the transport is wrapped in a
+    /// `CredentialRefresher`.
     static func make(
         to addresses: [NodeAddress], loop: EventLoop, configuration: Redlock.Configuration, partition: Partition
     ) -> any Transport {
@@ -37,9 +39,13 @@ package enum TransportFactory {
         return sources.contains { $0 != nil } ? CredentialRefresher(transport, sources: sources, loop: loop) : transport
     }
 
+    /// Creates a transport that uses the credentials in the addresses.
+    ///
     /// - Parameters:
-    ///   - nodeTimeout: For stores that choose among the members of a node; nil to stay with one.
-    ///   - isReadOnlyClient: Whether the doctor asks.
+    ///   - nodeTimeout: The timeout per round trip. If a vote times out, an etcd transport switches to another cluster
+    ///     member. Pass nil to stay with the same member.
+    ///   - isReadOnlyClient: Whether the client acquires no locks and only inspects the servers, as `redlock doctor`
+    ///     does.
     package static func make(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, keys: KeySpace = KeySpace(),
         nodeTimeout: Nanoseconds? = nil, for purpose: RedisTransport.Purpose = .locks,
@@ -57,7 +63,7 @@ package enum TransportFactory {
                     to: addresses, loop: loop, identity: identity, nodeTimeout: nodeTimeout,
                     isReadOnlyClient: isReadOnlyClient)
             #endif
-            // The URL of a store that is not built in is refused.
+            // Only Redis reaches this case: URL parsing rejects stores that are not compiled in.
             default:
                 return RedisTransport(
                     to: addresses, loop: loop, identity: identity, keys: keys, for: purpose,

@@ -1,22 +1,23 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// The wall clock, read together with the boot clock.
+/// A reader of the wall clock that does not mistake a process pause for a clock jump.
 ///
-/// A process can be stopped between the two readings. Then the wall clock seems to have gained. So a reading that
-/// shows a gain is repeated, until the boot clock reads about the same before and after it.
+/// The engine detects jumps by comparing the wall clock with the monotonic boot clock. If the process is paused between
+/// the two readings, the wall clock seems to have jumped ahead. So a reading that shows a jump is repeated, until the
+/// boot clock has about the same value before and after the reading.
 struct WallClockBesideBoot: Sendable {
-    /// The smallest gain that is checked, in microseconds. Smaller gains are passed to the core unchanged.
+    /// The threshold, in microseconds, above which a forward jump of the wall clock is verified by reading the clock
+    /// again. Smaller jumps are passed to the engine unchanged.
     private static let grain: Int64 = 1_000
     /// The longest time that a valid reading may take, in nanoseconds.
     private static let longestReading: Int64 = 100_000
-    /// The largest number of repeated readings. If a machine completes none of them in time, the gain is not
-    /// reported.
+    /// The maximum number of readings to verify a jump. If all of them take too long, the jump is not reported.
     private static let readings = 8
 
     private let wall: @Sendable () -> Int64
     private let boot: @Sendable () -> Int64
-    /// How far the wall clock was ahead of the boot clock at the last reading, in microseconds.
+    /// The wall clock minus the boot clock at the last reading, in microseconds.
     private var lead: Int64?
 
     init(_ source: TimeSource = .machine) {
@@ -28,8 +29,8 @@ struct WallClockBesideBoot: Sendable {
         self.boot = boot
     }
 
-    /// Returns the wall clock in microseconds since 1970, at an instant that was read from the boot clock a moment
-    /// ago.
+    /// Returns the wall-clock time at `now`, in microseconds since 1970. `now` must have just been read from the boot
+    /// clock.
     mutating func reading(at now: Instant) -> Int64 {
         let base = now.nanoseconds / 1_000
         var latest = wall() - base

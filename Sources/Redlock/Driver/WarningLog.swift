@@ -3,17 +3,19 @@ internal import RedlockPlatform
 
 /// Writes warnings and errors as lines of text, for programs that do not read events.
 ///
-/// A thread of its own does the writing, so a blocked descriptor delays no lock. The rule against floods: *in one minute, each kind of event
-/// gets ten lines at most, and no line is repeated. At the end of the minute, the last line that was left out follows, with their number.*
+/// A dedicated thread does the writing, so a blocked file descriptor cannot delay a lock. The log is rate-limited: *in
+/// one minute, each kind of event gets at most ten lines, and no line is repeated. At the end of the minute, the last
+/// suppressed line is written, with the number of suppressed lines.*
 final class WarningLog: Sendable {
     static let linesPerKind = 10
-    /// How long the exit of the process waits for lines that are not written yet.
+    /// The maximum time to wait at process exit for buffered lines to be written.
     private static let flushLimit = Nanoseconds.seconds(1)
 
-    /// The log of all clients of this process. It is nil if standard error is closed, because a connection may then get its number.
+    /// The log that all clients in this process share. Nil if standard error is closed: a socket could then get file
+    /// descriptor 2, and the log would write to that socket.
     static let standardError = fcntl(STDERR_FILENO, F_GETFD) < 0 ? nil : WarningLog(to: STDERR_FILENO)
 
-    /// What makes two events of one kind the same warning. Their times and numbers may differ.
+    /// The fields by which duplicate warnings of one kind are detected. Other fields, such as durations, may differ.
     private struct Subject: Hashable {
         let texts: [String?]
         let resource: Resource?
@@ -26,7 +28,7 @@ final class WarningLog: Sendable {
         }
     }
 
-    /// The lines of one kind in the current minute.
+    /// The rate-limit state for one kind of event in the current minute.
     private struct Quota {
         var written: Set<Subject> = []
         var leftOut: (count: Int, last: Redlock.Event)?
@@ -40,9 +42,10 @@ final class WarningLog: Sendable {
 
     private let descriptor: Int32
     private let periodSeconds: UInt32
-    /// Empty between periods. A period begins with its first line.
+    /// The rate-limit state of each event kind. A rate-limit period (one minute by default) starts with the first
+    /// warning. The dictionary is emptied when the period ends.
     private let quotas = Locked<[Redlock.Event.Kind: Quota]>([:])
-    /// Nil until the first line, so that a healthy process has no thread for it.
+    /// The output queue. Created for the first line, so that a process without warnings has no writer thread.
     private let queue = Locked<OutputQueue?>(nil)
 
     init(to descriptor: Int32, periodSeconds: UInt32 = 60) {
@@ -50,7 +53,7 @@ final class WarningLog: Sendable {
         self.periodSeconds = periodSeconds
     }
 
-    /// Writes the event if it is a warning or an error. It never blocks.
+    /// Writes the event if it is a warning or an error. Never blocks.
     func write(_ event: Redlock.Event) {
         guard event.severity >= .warning else { return }
         let (isFirst, isAdmitted) = quotas.withLock { ($0.isEmpty, $0[event.kind, default: Quota()].admit(event)) }
@@ -79,7 +82,8 @@ final class WarningLog: Sendable {
         startedQueue()?.add("redlock: \(event.severity): \(event.description.printable)\(note)\n")
     }
 
-    /// Returns nil if the system refuses a thread. The next line tries again.
+    /// Returns the output queue, and creates it on first use. Returns nil if the writer thread cannot be started; the
+    /// next call tries again.
     private func startedQueue() -> OutputQueue? {
         queue.withLock { queue in
             guard queue == nil else { return queue }

@@ -2,9 +2,10 @@ internal import RedlockCore
 internal import RedlockIO
 package import RedlockJobs
 
-/// The driver of a `JobMachine`: it asks the nodes for the machine, and reports what the machine has decided.
+/// The holder of a job's lock. Runs a `JobMachine`: sends the machine's commands to the nodes, and reports the
+/// machine's decisions as events.
 package struct JobHolder<Held: Lease>: Sendable {
-    /// The pause before the nodes are asked for the record again.
+    /// The delay before retrying a failed read or write of the job's record.
     private static var retryInterval: Nanoseconds { .milliseconds(200) }
 
     package let lease: Held
@@ -19,10 +20,10 @@ package struct JobHolder<Held: Lease>: Sendable {
         machine = JobMachine(request.rules, lock: request.key, holder: holder, quorum: redlock.majority, at: now)
     }
 
-    /// Reads the record, and stores the beginning of an attempt if one is due.
+    /// Reads the job's record. If an attempt is due, stores in the record that the attempt has started.
     ///
-    /// - Returns: Nil if the lease has ended before that.
-    /// - Throws: `CancellationError`, or `unavailable` if the nodes have not done it within one TTL.
+    /// - Returns: The attempt, or the reason for not starting one; nil if the lease became invalid first.
+    /// - Throws: `CancellationError`, or `unavailable` if no quorum could read and write the record within one TTL.
     mutating func begin() async throws -> RunStart<Held>? {
         let deadline = clock.now() + lease.ttl
         while await lease.isValidAfterCheck() {
@@ -49,8 +50,8 @@ package struct JobHolder<Held: Lease>: Sendable {
 
     /// Stores and reports the outcome of the attempt, and releases the lock.
     ///
-    /// - Throws: `notRecorded` if no quorum has stored a success; `lost` if it is stored, but the lock had
-    ///   been lost, so that another holder may have worked beside this one.
+    /// - Throws: `notRecorded` if the attempt succeeded but no quorum stored the success. `lost` if the success is
+    ///   stored but the lock was lost, so another holder may have run concurrently.
     package consuming func finish(_ outcome: RunAttempt.Outcome) async throws(RedlockError) {
         let attempt = machine.finish(outcome, at: clock.wallMilliseconds)
         let votes = await store(outcome)
@@ -66,15 +67,18 @@ package struct JobHolder<Held: Lease>: Sendable {
         if outcome == .succeeded, let loss = lease.loss, loss.code == .lost { throw loss }
     }
 
-    /// Returns nil if a quorum has stored the outcome, and otherwise the last votes.
+    /// Stores the outcome in the job's record. Returns nil if a quorum has stored it; otherwise returns the votes of
+    /// the last try.
     ///
-    /// An attempt without an outcome counts as failed, so only a success is retried: for one TTL, and then for as long as the lease is valid
-    /// and the caller has not been asked to stop.
+    /// Only the write of a success is retried, because an attempt with no stored outcome is treated as failed anyway.
+    /// Retries continue for one TTL. After that, they stop as soon as the lease is invalid or the caller has been asked
+    /// to stop.
     private mutating func store(_ outcome: RunAttempt.Outcome) async -> [Vote]? {
         let earliestEnd = clock.now() + lease.ttl
         while case .retry(let votes) = await askNodes() {
             let hasTime = clock.now() < earliestEnd || lease.isValid && !WaitScope.isInterrupted
-            // A shutdown releases a lease that has expired, and then closes the connections.
+            // Stop retrying once the lease's release has begun. A shutdown releases an expired lease and then closes
+            // the connections, so further retries could not reach the nodes.
             guard outcome == .succeeded, hasTime, !lease.state.releaseBegun else { return votes }
             await backOff()
         }
@@ -108,7 +112,8 @@ extension JobHolder {
         )
     }
 
-    /// Reports a run that this process was to do, unless it is among the skipped runs that this holder has found in the record.
+    /// Reports `runSkipped` for a run that this process was waiting to perform. Does nothing if the job's record
+    /// already shows the run as missed, because `reportFindings` reports those runs.
     func reportGivingUp(_ run: Run) {
         guard let due = run.times?.last, machine.skipped?.contains(due) != true else { return }
         reportSkip(of: run.name, reason: "the run has not succeeded, and it is too late to start an attempt")

@@ -5,19 +5,24 @@ extension Redlock {
         package static let delayLimits = Duration.milliseconds(1) ... .seconds(366 * 86_400)
         package static let timeLimits = Duration.seconds(1) ... .seconds(366 * 86_400)
 
-        /// The maximum number of attempts per run, across all processes: 1 to 1,000,000. An attempt that is cancelled or shut down does not count.
+        /// The maximum number of attempts per run, across all processes: 1 to 1,000,000. An attempt that is cancelled
+        /// or shut down does not count.
         ///
-        /// With nil, the default, a scheduled run gets seven attempts, as a Kubernetes Job does, and none once the next run is due. A
-        /// named run has no limit, so that a corrected migration can be deployed.
+        /// With nil, the default, the limit depends on the kind of run:
+        /// - A scheduled run gets seven attempts, like a Kubernetes Job. Retries stop when the next run is due.
+        /// - A named run has no limit, so that a failed migration can run again after a fix is deployed.
         public var attempts: Int?
-        /// The delay after the first failure: 1 ms to 366 days. Default 10 s. It doubles with each further failure, up to 6 minutes.
+        /// The delay after the first failure: 1 ms to 366 days. Default 10 s. It doubles with each further failure, up
+        /// to 6 minutes.
         public var retryDelay: Duration
-        /// How long an attempt may take: 1 s to 366 days; nil for no limit.
+        /// The maximum duration of an attempt: 1 s to 366 days; nil for no limit.
         ///
-        /// After this time the body is cancelled, and the attempt has failed. The lock is renewed until the body has stopped, so that no other
-        /// attempt runs concurrently. Only ``Redlock/Configuration/maximumHold`` takes the lock from a body that ignores cancellation.
+        /// After this time the body is cancelled, and the attempt has failed. The lock is renewed until the body has
+        /// stopped, so that no other attempt runs concurrently. A body that ignores cancellation keeps the lock, unless
+        /// ``Redlock/Configuration/maximumHold`` is set.
         public var timeLimit: Duration?
-        /// How long after its due time the first attempt at a run may begin: 1 s to 366 days; nil means until the next run is due.
+        /// The maximum delay between a run's due time and its first attempt: 1 s to 366 days. With nil, the run may
+        /// start until the next run is due.
         public var startingDeadline: Duration?
 
         /// Creates a policy. The call that uses the policy throws if a value is out of range.
@@ -31,7 +36,7 @@ extension Redlock {
             self.startingDeadline = startingDeadline
         }
 
-        /// What is wrong with the policy; nil if nothing is.
+        /// The error message for the first value that is out of range; nil if the policy is valid.
         var problem: String? {
             if let attempts, !Self.attemptLimits.contains(attempts) {
                 return "attempts is \(attempts); it must be from 1 to 1000000"

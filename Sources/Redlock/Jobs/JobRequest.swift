@@ -2,7 +2,7 @@ internal import RedlockCore
 internal import RedlockIO
 package import RedlockJobs
 
-/// The checked arguments of `once`, of `runOnSchedule`, or of the command.
+/// The validated arguments of a job, from `once`, `runOnSchedule` or the `redlock` command.
 package struct JobRequest: Sendable {
     let resource: Resource
     /// The key of the job's lock.
@@ -10,7 +10,7 @@ package struct JobRequest: Sendable {
     let ttl: Duration
     let timeLimit: Duration?
     var rules: RunRequest
-    /// With a schedule, the request moves on to the run that supersedes its own.
+    /// The job's schedule, if any. Used to switch to a newer run when the requested run is superseded.
     private let timetable: Timetable?
 
     package var run: ScheduledRun { ScheduledRun(rules.run) }
@@ -49,22 +49,27 @@ package struct JobRequest: Sendable {
         rules.startingDeadline = policy.startingDeadline?.millisecondsRoundedUp
     }
 
-    /// Whether this process was started for the run, or followed the schedule when the run became due.
+    /// Whether this process is responsible for the run: the process was started for this run, or was already following
+    /// the schedule when the run became due.
     var isResponsible: Bool { (rules.scheduledSince ?? .min) <= (rules.run.times?.last ?? .max) }
 
-    /// The time until the next run supersedes this one, by the machine's clock; nil for a named run or a rerun.
+    /// The time until the next scheduled run supersedes this run, by the local wall clock; nil for a named run or a
+    /// rerun.
     package var timeUntilNextRun: Duration? {
         guard let next = rules.run.times?.next, !rules.isRerun else { return nil }
         return .milliseconds(max(next - WallClock.microseconds / 1_000, 0))
     }
 
-    /// The pause before the next attempt; nil if none is left, or the next run is due first.
+    /// Returns the backoff before the next attempt; nil if no attempts are left, or if the next run is due before the
+    /// backoff ends.
     package func delay(after failure: RunAttempt, at now: Int64) -> Duration? {
         let delay = rules.delay(after: failure)
         guard failure.number < rules.attempts, now + delay < (rules.run.times?.next ?? .max) else { return nil }
         return .milliseconds(delay)
     }
 
+    /// Switches the request to the latest due run, if a newer run has become due. A rerun never switches.
+    ///
     /// - Parameter now: Milliseconds since 1970.
     mutating func moveOnIfSuperseded(at now: Int64) {
         guard let next = rules.run.times?.next, now >= next, !rules.isRerun, let run = try? timetable?.run(at: now)

@@ -1,9 +1,10 @@
 extension Redlock {
     /// The run that is passed to a job's body.
     public struct JobRun<Held: Lease>: Sendable {
-        /// The name of the run, such as `2026-12-01T03:00Z` or `v42`. It is the same in all attempts, so it can be an idempotency key.
+        /// The name of the run, such as `2026-12-01T03:00Z` or `v42`. The name is the same in all attempts, so you can
+        /// use it as an idempotency key.
         public let name: String
-        /// When the run was due; nil without a schedule.
+        /// The time when the run was due; nil if the job has no schedule.
         public let dueTime: Timestamp?
         /// The attempt number: 1 plus the number of failed attempts at this run, across all processes.
         public let attempt: Int

@@ -4,9 +4,10 @@ internal import RedlockPlatform
 extension Redlock {
     /// A period of leadership, from when this process acquires the lock until it loses or releases the lock.
     public struct Term: Sendable {
-        /// The lease. It is renewed while the body runs.
+        /// The lease of the leader lock. The lease is renewed while the body runs.
         public let lease: FencedLease
-        /// The fencing token of the lease. Send it with each write, so that receivers can reject a former leader that was paused.
+        /// The fencing token of the lease. Send it with each write, so that receivers can reject a former leader that
+        /// was paused.
         public var fencingToken: Int64 { lease.fencingToken }
         /// The number of the term within this call of ``Redlock/lead(_:ttl:pause:isolation:_:)``, from 1.
         public let number: Int
@@ -14,11 +15,12 @@ extension Redlock {
 }
 
 extension Redlock {
-    /// Runs `body` in one process at a time, for as long as the calling task lives. It never returns by itself.
+    /// Elects a leader: runs `body` in one process at a time. Keeps running until it is cancelled or throws.
     ///
-    /// The function waits for the lock, however long that takes, and runs `body` while it holds the lock. If the lock cannot be
-    /// kept, `body` is cancelled before the lock expires, as in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``. When `body` has
-    /// ended, the function pauses and then waits for the lock again.
+    /// The function waits for the lock, however long that takes, and runs `body` while it holds the lock. If the lock
+    /// cannot be kept, `body` is cancelled before the lock expires, as in
+    /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``. When `body` has ended, the function sleeps for `pause`
+    /// and then waits for the lock again.
     ///
     /// ```swift
     /// try await redlock.withWaitsEnding(when: gracefulShutdown) {
@@ -29,20 +31,22 @@ extension Redlock {
     /// }
     /// ```
     ///
-    /// If the calling task is cancelled or the client is shut down, `body` is cancelled, and when it has returned the lock is
-    /// released. A process that waits learns of the release at once, and leads after one round trip, unless nodes are in quarantine.
+    /// If the calling task is cancelled or the client is shut down, `body` is cancelled, and the lock is released after
+    /// `body` has returned. A waiting process is notified of the release immediately, and becomes the leader after one
+    /// round trip, unless nodes are in quarantine.
     ///
     /// The signal of ``withWaitsEnding(when:isolation:_:)`` ends a term in the same way.
     ///
     /// - Parameters:
     ///   - resource: The name of the leader lock.
-    ///   - ttl: How long there is no leader after the leader's machine dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
-    ///   - pause: How long this process waits after each of its terms, so that another can lead. Zero to 366 days;
-    ///     default 1 s. Up to 50% of jitter is added.
+    ///   - ttl: How long there is no leader after the leader's machine dies: 10 ms (on etcd 5 s) to 24 hours. Default:
+    ///     ``Configuration/ttl``, 30 s.
+    ///   - pause: How long this process waits after each of its terms, so that another process can lead. Zero to 366
+    ///     days; default 1 s. Up to 50% of jitter is added.
     ///   - isolation: The caller's actor. Keep the default.
-    ///   - body: What the leader does. It must respond to cancellation.
-    /// - Throws: The error that `body` threw, unless the term was lost; `CancellationError` if the task was cancelled; or
-    ///   ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or `invalidArgument`.
+    ///   - body: The leader's work, which must respond to cancellation.
+    /// - Throws: The error that `body` threw, unless the term was lost; `CancellationError` if the task was cancelled;
+    ///   or ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or `invalidArgument`.
     public func lead(
         _ resource: some ResourceConvertible, ttl: Duration? = nil,
         pause: Duration = .seconds(1),
@@ -71,12 +75,12 @@ extension Redlock {
                         { try await body(Term(lease: $0, number: number)) }, under: lease, kind: .job,
                         isolation: isolation) != nil
                 else {
-                    // The lease was over before the body could begin.
+                    // The lease became invalid before the body could start, so acquire the lock again.
                     await lease.release()
                     continue
                 }
             } catch let error as RedlockError where error.code == .lost && error.resource == resource {
-                // Another process leads now, or will.
+                // Losing the lock only ends this term. Another process is the leader now, or will be.
             }
             number += 1
             let delay = pause + pause / 2 * Double.random(in: 0...1)
@@ -86,6 +90,7 @@ extension Redlock {
 }
 
 extension RedlockError {
-    /// The message of the loss by which a leader steps down. Its lease is renewed until the release.
+    /// The message of the `lost` error that makes a leader step down. The lease is not really lost: it is renewed until
+    /// it is released.
     static let steppingDown = "the leader is stepping down for a graceful shutdown"
 }

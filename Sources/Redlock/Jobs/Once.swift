@@ -11,30 +11,36 @@ extension Redlock {
     /// The job's name is also the name of its lock, so runs of the job exclude each other and any plain lock with that
     /// name.
     ///
-    /// A call makes at most one attempt. The attempt fails if `body` throws, exceeds the time limit or loses the lock,
-    /// or if the process dies. The next call then retries after the policy's retry delay (immediately if the process
-    /// died), even if that delay is longer than `wait`. If `body` is cancelled by its caller or by a shutdown, the run
-    /// has neither succeeded nor failed, and the next call starts immediately.
+    /// A call makes at most one attempt. If the attempt does not succeed, the next call tries again:
+    /// - If `body` throws, exceeds the time limit or loses the lock, the attempt has failed. The next call first waits
+    ///   for the policy's retry delay, even if that delay is longer than `wait`.
+    /// - If the process dies, the attempt has failed too, but there is no retry delay.
+    /// - If `body` is cancelled by its caller or by a shutdown, the attempt is not a failure, and there is no delay.
     ///
     /// - Parameters:
     ///   - resource: The name of the job: at most 512 bytes with the key prefix.
     ///   - kind: `.exclusive` or `.fenced`.
     ///   - run: The run to perform.
-    ///   - ttl: How long the lock outlives a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
-    ///   - wait: How long to wait while another process holds the lock, to take over if it fails. Allow for the whole work of that
-    ///     process: after this time, the call throws `heldByAnother`.
-    ///   - retention: How long the nodes remember the run after its last attempt: 1 s to 366 days. By default, a named run is
-    ///     remembered forever, in a key of about 1 kB. A scheduled run is always remembered until the next one is due, and the job's
-    ///     last success until the next success.
-    ///   - rerun: Whether to make an attempt at once, even if the run is done or has no attempt left. Every call that passes true runs
-    ///     `body`. If that fails, a run that was done stays done.
+    ///   - ttl: The time after which the lock expires if its holder dies: 10 ms (on etcd 5 s) to 24 hours. Default:
+    ///     ``Configuration/ttl``, 30 s.
+    ///   - wait: How long to wait while another process holds the lock, in order to take over if that process fails.
+    ///     Allow enough time for that process to finish its work, because the call throws `heldByAnother` after this
+    ///     time.
+    ///   - retention: How long the nodes keep the run's record after its last attempt: 1 s to 366 days. By default, the
+    ///     record of a named run is kept forever, in a key of about 1 kB. The record of a scheduled run is always kept
+    ///     until the next run is due, and the job's last success is kept until the next success.
+    ///   - rerun: Whether to make an attempt at once, even if the run is done or has no attempt left. Every call that
+    ///     passes true runs `body`. If that fails, a run that was done stays done.
     ///   - policy: The retry policy and time limits.
     ///   - isolation: The caller's actor. Keep the default.
-    ///   - body: The work. It must respond to cancellation. The first 200 bytes of the description of its error are stored on the nodes.
-    /// - Returns: The value that `body` returned; nil if the run has already succeeded, or is skipped because its deadline has passed.
-    /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``; `CancellationError` if `body` returned after its caller was
-    ///   cancelled; or ``RedlockError`` with the code `timeLimitExceeded`, `attemptsExhausted`, or `notRecorded` if no quorum has stored the success.
-    ///   Storing is retried until the lease is lost or the caller is cancelled, and for at least one TTL.
+    ///   - body: The work, which must respond to cancellation. If it throws, the first 200 bytes of the error's
+    ///     description are stored on the nodes.
+    /// - Returns: The value that `body` returned; nil if the run has already succeeded, or is skipped because its
+    ///   deadline has passed.
+    /// - Throws: The same errors as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``; `CancellationError` if
+    ///   `body` returned after its caller was cancelled; or ``RedlockError`` with the code `timeLimitExceeded`,
+    ///   `attemptsExhausted`, or `notRecorded` if no quorum has stored the success. Storing is retried until the lease
+    ///   is lost or the caller is cancelled, and for at least one TTL.
     @discardableResult
     public func once<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,
@@ -56,7 +62,7 @@ extension Redlock {
         }
     }
 
-    /// Runs the body of an attempt that has begun, stores its outcome, and releases the lock.
+    /// Runs the body for an attempt that `beginRun` has started, stores the outcome, and releases the lock.
     func work<Held, Value>(
         on attempt: RunAttempt, as holder: JobHolder<Held>, timeLimit: Duration?, isolation: isolated (any Actor)?,
         _ body: (JobRun<Held>) async throws -> Value
@@ -69,7 +75,8 @@ extension Redlock {
         let ended = await execute(under: lease, isolation: isolation) {
             let value = try await body(run)
             hasReturned = true
-            // A body that was asked to stop, or has checked its lease, may have stopped half-way.
+            // If the task is cancelled or the lease is invalid, the body may have returned early, with its work
+            // unfinished. Throw in both cases, so that the attempt is not recorded as a success.
             try Task.checkCancellation()
             guard lease.isValid else { throw lease.endedEarly }
             return value
@@ -94,7 +101,7 @@ extension Redlock.Lease {
         RedlockError(.lost, "the lease ended before the work finished", resource: resource)
     }
 
-    /// Starts a timer that tells the holder to stop. The lease is still renewed.
+    /// Starts a timer that cancels the holder's body after `limit`. Renewal of the lease continues.
     fileprivate func stop(after limit: Duration) -> Sleep {
         let reason = RedlockError(.timeLimitExceeded, "time limit of \(limit) exceeded", resource: resource)
         let timer = Sleep(until: driver.clock.now() + Nanoseconds(limit)) { [state] in state.stepDown(reason) }

@@ -2,19 +2,20 @@ package import RedlockCore
 package import RedlockJobs
 internal import RedlockPlatform
 
-// How a process gets to work on a run. The library's jobs and the command share it.
+// The steps that start an attempt at a job's run. Both the library's jobs and the `redlock` command use this code.
 
 package enum RunStart<Held: Lease>: Sendable {
-    /// Do the work, and call ``JobHolder/finish(_:)``.
+    /// An attempt has started. The caller must do the work, and then call ``JobHolder/finish(_:)``.
     case begun(RunAttempt, JobHolder<Held>)
-    /// The lock is released.
+    /// No attempt was started, for the given reason. The caller does not hold the lock.
     case declined(RunRequest.Reason)
 }
 
 extension Redlock {
-    /// Waits for the job's lock and for the pause after a failure, and begins an attempt if one is due.
+    /// Waits for the job's lock and for the backoff after a failed attempt, and starts an attempt if one is due.
     ///
-    /// It looks for a stored success first, so that a run which is done does not wait for the lock.
+    /// The function first looks for a stored success, so that the caller does not wait for the lock if the run is
+    /// already done.
     package func beginRun<Held>(_ request: inout JobRequest, kind: LockKind<Held>, until deadline: Instant) async throws
         -> RunStart<Held>
     {
@@ -35,7 +36,8 @@ extension Redlock {
                 driver.observe(event)
                 await Sleep(until: driver.clock.now() + .milliseconds(milliseconds)).wait(on: driver)
             } catch let error as RedlockError {
-                // Another process may have done the run while this one waited.
+                // Check again before failing: another process may have completed the run while this process was
+                // waiting.
                 guard let success = await success(of: request) else { throw error }
                 return .declined(.done(success))
             }
@@ -69,7 +71,8 @@ extension Redlock {
         }
     }
 
-    /// The success of the run, if the nodes that answer know of one; nil for a rerun. Nodes that have lost its record get it again.
+    /// Returns the run's successful attempt, if the nodes that reply have a record of it; always nil for a rerun. Also
+    /// writes the record back to nodes that have lost it.
     private func success(of request: JobRequest) async -> RunAttempt? {
         guard !request.rules.isRerun else { return nil }
         let key = RecordKey.run(request.run.name, of: request.key)
@@ -80,7 +83,7 @@ extension Redlock {
         return reading.records[0].latest.flatMap { $0.outcome == .succeeded ? $0 : nil }
     }
 
-    /// Reads a record of the job whose lock has the key `lock`.
+    /// Reads the job record that is stored under `key`. `lock` is the key of the job's lock, and selects the partition.
     package func readRecord(under key: [UInt8], of lock: [UInt8], endsAtQuorum: Bool = false) async -> RecordReading {
         var request = RecordReading.request(for: [key])
         request.endsAtQuorum = endsAtQuorum
@@ -91,9 +94,11 @@ extension Redlock {
 }
 
 extension RedlockError {
+    /// Creates the error for a run that has no attempts left.
+    ///
     /// - Parameters:
     ///   - last: The last attempt, which has failed.
-    ///   - rerunOption: How the caller asks for another attempt.
+    ///   - rerunOption: The option that requests another attempt, as the message should show it.
     package init(attemptsExhaustedBy last: RunAttempt, of resource: Resource, rerunOption: String) {
         let reason = if case .failed(let reason, _) = last.outcome { reason } else { "" }
         let message =

@@ -4,10 +4,12 @@ internal import RedlockJobs
 internal import RedlockPlatform
 
 extension Redlock {
-    /// The longest pause of a schedule before it reads the wall clock again, which may have been set.
+    /// The maximum time that a schedule sleeps before reading the wall clock again, because the clock may have been
+    /// changed.
     private static let wallClockInterval = Nanoseconds.seconds(60)
 
-    /// Runs `body` once for each due time of the schedule, in one of the processes that call this. It never returns by itself.
+    /// Runs `body` once for each due time of the schedule, in one of the processes that call this function. Runs until
+    /// it is cancelled or throws.
     ///
     /// ```swift
     /// try await redlock.withWaitsEnding(when: gracefulShutdown) {
@@ -21,18 +23,21 @@ extension Redlock {
     /// process that starts late catches up in the same way, but a newly deployed job does not start runs that were due
     /// in the past.
     ///
-    /// **An error thrown by `body` does not end the schedule.** It is stored in the job's record and reported as the event
-    /// ``Event/Kind/runFailed``, and one of the processes retries according to `policy`.
+    /// **An error thrown by `body` does not end the schedule.** The error is stored in the job's record and reported as
+    /// the event ``Event/Kind/runFailed``, and one of the processes retries according to `policy`.
     ///
     /// - Parameters:
     ///   - resource: The name of the job, and of its lock: at most 512 bytes with the key prefix.
-    ///   - schedule: When the job is due.
+    ///   - schedule: The times at which the job is due.
     ///   - kind: `.exclusive` or `.fenced`.
-    ///   - ttl: How long the job is blocked by a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
+    ///   - ttl: The time after which the lock expires if its holder dies: 10 ms (on etcd 5 s) to 24 hours. Default:
+    ///     ``Configuration/ttl``, 30 s.
     ///   - policy: The retry policy and time limits.
     ///   - isolation: The caller's actor. Keep the default.
-    ///   - body: The work. It must respond to cancellation. The first 200 bytes of the description of its error are stored on the nodes.
-    /// - Throws: `CancellationError`; or ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or `invalidArgument`.
+    ///   - body: The work, which must respond to cancellation. If it throws, the first 200 bytes of the error's
+    ///     description are stored on the nodes.
+    /// - Throws: `CancellationError`; or ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or
+    ///   `invalidArgument`.
     public func runOnSchedule<Held>(
         _ resource: some ResourceConvertible, _ schedule: Schedule, _ kind: LockKind<Held>,
         ttl: Duration? = nil, policy: JobPolicy = JobPolicy(),
@@ -53,7 +58,8 @@ extension Redlock {
         }
     }
 
-    /// Makes an attempt if one is due. Returns whether this process has nothing more to do for the run.
+    /// Makes an attempt at the run if one is due. Returns true if this process is finished with the run, and false if
+    /// it must try again.
     private func settleRun<Held>(
         _ request: inout JobRequest, kind: LockKind<Held>, isolation: isolated (any Actor)?,
         _ body: (JobRun<Held>) async throws -> Void

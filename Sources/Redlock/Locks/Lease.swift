@@ -11,7 +11,8 @@ extension Redlock {
         /// The locked resource.
         public let resource: Resource
 
-        /// The number of the permit, counted from zero; nil for a lock without permits. No other holder has the same number.
+        /// The number of the semaphore permit, counted from zero; nil if the lock is not a semaphore. No other holder
+        /// has the same number.
         public var permit: Int? { if case .permit(let number, _) = mode { Int(number) } else { nil } }
 
         package var fencingTokenIfAny: Int64? { storedToken > 0 ? storedToken : nil }
@@ -20,7 +21,7 @@ extension Redlock {
         let driver: Driver
         let ttl: Nanoseconds
         let state: LeaseState
-        /// The fencing token; zero for none.
+        /// The fencing token; zero if the lease has none.
         fileprivate var storedToken: Int64 { state.withLock { $0.fencingToken } }
         var session: SessionID { state.withLock { $0.session } }
         var mode: Mode { state.withLock { $0.mode } }
@@ -35,7 +36,8 @@ extension Redlock {
             self.ttl = ttl
         }
 
-        /// Identifies the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its owner ID.
+        /// Identifies the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its
+        /// owner ID.
         public var id: String { Self.id(of: state.ownerID) }
 
         package static let idDigits = 12
@@ -51,10 +53,12 @@ extension Redlock {
 extension Redlock {
     /// The lease of a ``LockKind/fenced`` lock.
     public final class FencedLease: Lease, @unchecked Sendable {
-        /// A number that is higher than those of all earlier leases of this resource: 1 to 2^53 - 1, with gaps.
+        /// The fencing token: a number that is higher than the tokens of all earlier leases of this resource. 1 to
+        /// 2^53 - 1, with gaps.
         ///
-        /// Send it with each write. The protected resource refuses a token that is lower than one it has seen, and so stops a holder that
-        /// was paused beyond its lease (Martin Kleppmann, "How to do distributed locking").
+        /// Send the token with each write. The protected resource must reject a token that is lower than the highest it
+        /// has seen. This stops a holder that was paused until after its lease expired (Martin Kleppmann, "How to do
+        /// distributed locking").
         public var fencingToken: Int64 { storedToken }
     }
 }
@@ -62,8 +66,8 @@ extension Redlock {
 // MARK: - Validity
 
 extension Redlock.Lease {
-    /// When the lease expires. Until then, no other client that follows the protocol holds the lock. Each renewal
-    /// updates this time.
+    /// The time when the lease expires. Until then, no other client that follows the protocol holds the lock. Each
+    /// renewal updates this time.
     public var validUntil: ContinuousClock.Instant {
         driver.clock.time(of: state.validUntil)
     }
@@ -77,11 +81,12 @@ extension Redlock.Lease {
             })
     }
 
-    /// Whether the lease is valid now: it has not expired or been released, and its holder has not been told to stop (``loss``).
+    /// Whether the lease is valid now: it has not expired or been released, and its holder has not been told to stop
+    /// (``loss``).
     ///
-    /// If the wall clock of this machine gains on its boot clock by more than the remaining validity, the machine may
-    /// have been stopped, as a virtual machine can be. The lease is then extended at once. It is not valid again
-    /// until a quorum of nodes has extended it.
+    /// If this machine's wall clock jumps ahead of its boot clock by more than the remaining validity, the machine may
+    /// have been suspended, as can happen to a virtual machine. The client then renews the lease immediately, and the
+    /// lease is invalid until a quorum of nodes has confirmed the renewal.
     ///
     /// The result can become stale immediately, because a process can be paused at any point for any length of time.
     /// Compare ``remaining`` with the time that your next step takes, and have the protected resource check a fencing
@@ -91,19 +96,22 @@ extension Redlock.Lease {
         return state.withLock { now < $0.validUntil && $0.loss == nil && !$0.releaseBegun && !$0.needsCheck }
     }
 
-    /// Why the holder must stop: an error with the code `lost`, `shutDown` or `timeLimitExceeded`; nil if it may continue.
+    /// The reason why the holder must stop: an error with the code `lost`, `shutDown` or `timeLimitExceeded`; nil if
+    /// the holder may continue.
     public var loss: RedlockError? {
         state.withLock { $0.loss }
     }
 
-    /// Returns the loss; nil if the lease is not over. If the lease is being checked, the function waits for its check
-    /// first. If the validity is over but the driver did not run since then, the function waits for the
-    /// driver, which knows the reason.
+    /// Returns an error if the lease is lost or has expired; otherwise nil.
+    ///
+    /// If a renewal is checking the lease after a clock jump, the function first waits for the result. If the lease has
+    /// expired but the driver has not noticed yet, the function waits for the driver to provide the reason.
     package func lossOrLapse() async -> RedlockError? {
         await waitForCheck()
         if let loss { return loss }
         guard isOver else { return nil }
-        // The driver may have extended the lease without having noted it here yet.
+        // The lease looks expired, but the driver may have renewed it and not yet updated `state`. Wait for the driver
+        // to handle its pending work, and then check again.
         await Suspension.wait { driver.post(.afterEarlier($0)) }
         guard isOver else { return loss }
         let promise = ReplyPromise<RedlockError?>()
@@ -111,14 +119,15 @@ extension Redlock.Lease {
             ?? RedlockError(.lost, Loss.Reason.expired.message, resource: resource)
     }
 
-    /// Returns ``isValid``. If the lease is being checked, the function waits for the check first.
+    /// Returns ``isValid``. If a renewal is checking the lease after a clock jump, the function first waits for the
+    /// result.
     package func isValidAfterCheck() async -> Bool {
         if isValid { return true }
         await waitForCheck()
         return isValid
     }
 
-    /// Waits for the renewal that checks the lease.
+    /// Waits for the renewal that checks the lease after a clock jump. Returns immediately if no check is pending.
     private func waitForCheck() async {
         guard state.withLock({ $0.needsCheck }) else { return }
         await Suspension.wait { if !state.awaitCheck($0) { $0.resumeHere() } }
@@ -126,8 +135,8 @@ extension Redlock.Lease {
 
     var isOver: Bool { driver.clock.now() >= state.validUntil }
 
-    /// Waits until the lease is lost, and returns the reason. Returns nil if the lease is released, or the waiting
-    /// task is cancelled, before that.
+    /// Waits until the lease is lost, and returns the reason. Returns nil if the lease is released first, or if the
+    /// waiting task is cancelled first.
     ///
     /// A loss is reported ``Redlock/Configuration/lossMargin`` before the lease expires, unless this process was
     /// paused. After a reported loss, the lease cannot be extended.
@@ -136,17 +145,19 @@ extension Redlock.Lease {
         let promise = ReplyPromise<RedlockError?>()
         let id = state.onLoss { promise.answer($0) }
         defer { state.removeLossHandler(id) }
-        // The loss itself may be what cancels this task.
+        // If this task is cancelled, still return the `loss` if there is one. Losing a lease cancels the holder's task,
+        // so the loss may be the cause of the cancellation.
         return await promise.waitCancellably(or: { loss })
     }
 
-    /// How long a cancelled body may take to stop before there is a warning.
+    /// The time that a cancelled body has to stop before a `stillRunning` warning is reported.
     static let stoppingTime = Nanoseconds.seconds(5)
 
-    /// Cancels the task of a body when the lease is lost, and warns if the body does not stop.
+    /// Cancels the body's task when the lease is lost, and warns if the body does not stop.
     ///
-    /// Cancelling a task runs its cancellation handlers, so the event loop leaves it to a side thread. With a manual clock it does
-    /// not: the body must be cancelled when `advance` returns.
+    /// Cancelling a task runs the user's cancellation handlers, which must not run on the event loop. So a side thread
+    /// cancels the task. The exception is a test's manual clock: there the task is cancelled directly, so that it is
+    /// already cancelled when the clock's `advance` returns.
     func cancelAtLoss(_ body: Task<some Sendable, some Error>) {
         state.onLoss { [driver, session, paced = PacedTask.current] loss in
             guard let loss else { return }
@@ -171,14 +182,14 @@ extension Redlock.Lease: CustomStringConvertible {
 // MARK: - Extend and release
 
 extension Redlock.Lease {
-    /// Makes the lease valid for a whole TTL from now, minus the drift. The validity never becomes shorter, and the
-    /// lease is never held for longer than ``Redlock/Configuration/maximumHold``.
+    /// Extends the lease to a whole TTL from now, minus the allowance for clock drift. The validity never becomes
+    /// shorter, and the lease is never held for longer than ``Redlock/Configuration/maximumHold``.
     ///
     /// - Parameter ttl: 10 ms to 24 hours; nil for the TTL that the lease was acquired with.
     /// - Returns: The new expiry time.
-    /// - Throws: ``RedlockError`` with the code `notExtended` if no quorum extended the lease, by default within 3 s (it stays valid until
-    ///   its previous expiry), `expired` if it had already expired, `lost` or `released` if it has ended, or
-    ///   `invalidArgument` for the TTL.
+    /// - Throws: ``RedlockError`` with the code `notExtended` if no quorum extended the lease, by default within 3 s
+    ///   (it stays valid until its previous expiry), `expired` if it had already expired, `lost` or `released` if it
+    ///   has ended, or `invalidArgument` for the TTL.
     @discardableResult
     public func extend(ttl: Duration? = nil) async throws(RedlockError) -> ContinuousClock.Instant {
         if let ttl { try redlock.configuration.checkTTL(ttl, of: resource) }
@@ -193,14 +204,15 @@ extension Redlock.Lease {
         return driver.clock.time(of: try outcome.get())
     }
 
-    /// Releases the lock on all nodes. Returns when a quorum confirmed the release, when too many nodes have failed, or after
-    /// 3 s by default. A failed release is retried in the background; see ``Redlock/Event/Kind/releaseFailed``.
+    /// Releases the lock on all nodes. Returns when a quorum confirmed the release, when too many nodes have failed, or
+    /// after 3 s by default. A failed release is retried in the background; see ``Redlock/Event/Kind/releaseFailed``.
     /// The call never throws, even if the lease has expired or was already released. Cancellation does not stop it.
     ///
     /// If part of a minimum hold remains, the release is retried until a quorum has stored the remaining time, for at
     /// most one TTL.
     ///
-    /// - Returns: Whether the lock was held until now, and its holder was not told to stop. If not, another client may have had it; see ``loss``.
+    /// - Returns: True if the lock was held until now, and its holder was not told to stop. If false, another client
+    ///   may have acquired the lock meanwhile; see ``loss``.
     @discardableResult
     public func release() async -> Bool {
         let lapse = isValid || state.releaseBegun ? nil : await lossOrLapse()
@@ -208,7 +220,7 @@ extension Redlock.Lease {
         return lapse == nil && loss == nil
     }
 
-    /// Returns when the release has ended, whoever began it.
+    /// Starts the release unless it has already started, and waits until the release has finished.
     func sendRelease() async {
         await Suspension.wait { caller in
             switch state.beginRelease(of: caller) {

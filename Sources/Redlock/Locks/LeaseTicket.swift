@@ -2,19 +2,20 @@ internal import RedlockCore
 internal import RedlockPlatform
 
 extension Redlock {
-    /// A serialized lease that can be passed to another process; see ``Lease/detach()`` and ``Redlock/adopt(_:autoRenew:)``.
+    /// A serialized lease that can be passed to another process; see ``Lease/detach()`` and
+    /// ``Redlock/adopt(_:autoRenew:)``.
     ///
-    /// A ticket is a string without spaces: `redlock1.OWNER.TTL.FENCING.RESOURCE.PREFIX.NODES`. The TTL is in milliseconds; the resource, the key
-    /// prefix and a digest of each node's address are in hexadecimal digits.
+    /// A ticket is a string without spaces: `redlock1.OWNER.TTL.FENCING.RESOURCE.PREFIX.NODES`. The TTL is in
+    /// milliseconds; the resource, the key prefix and a digest of each node's address are in hexadecimal digits.
     ///
     /// **Anyone with the ticket and write access to the nodes can end the lease.** Give it to only one process: if two
     /// processes adopt it, both hold the lock.
     public struct LeaseTicket: Hashable, Sendable {
         /// The locked resource.
         public let resource: Resource
-        /// How long the lease lasts after it was detached, and again after it is adopted.
+        /// The TTL of the lease. The TTL restarts when the lease is detached, and again when it is adopted.
         public let ttl: Duration
-        /// The fencing token of the lease; nil for none.
+        /// The fencing token of the lease; nil if the lease has none.
         public let fencingToken: Int64?
         let ownerID: OwnerID
         let origin: TicketOrigin
@@ -103,19 +104,19 @@ extension Redlock.LeaseTicket: Codable {
     }
 }
 
-// MARK: - Handing on
+// MARK: - Passing a lease to another process
 
 extension Redlock.Lease {
     /// Ends the lease in this process and leaves the lock held, for another process to adopt.
     ///
-    /// The lease is extended first, and is not renewed after that. If no process adopts the ticket within the TTL of that
-    /// extension, the lock expires. After this call, the lease behaves as if it had been released.
+    /// The lease is extended first, and is not renewed after that. If no process adopts the ticket within the TTL of
+    /// that extension, the lock expires. After this call, the lease behaves as if it had been released.
     ///
-    /// The call also waits for the slower nodes to answer or time out, for at most a tenth of the TTL. A cancelled task stops
-    /// waiting and still gets the ticket.
+    /// The call also waits for the slower nodes to answer or time out, for at most a tenth of the TTL. A cancelled task
+    /// stops waiting and still gets the ticket.
     ///
-    /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not be extended, or
-    ///   with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.
+    /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not
+    ///   be extended, or with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.
     public func detach() async throws(RedlockError) -> Redlock.LeaseTicket {
         guard mode == .exclusive, !state.withLock({ $0.hasMinimumHold }) else {
             throw RedlockError(
@@ -128,19 +129,20 @@ extension Redlock.Lease {
         return try await detachWithoutExtension()
     }
 
-    /// Gives the nodes beyond the quorum up to a tenth of the TTL to carry out the lease's commands.
+    /// Waits up to a tenth of the TTL for the nodes outside the quorum to execute the lease's commands.
     ///
-    /// Nothing repairs a ticket's keys, so if the process exited while a node was still connecting, the lock would not survive the
-    /// failure of another node.
+    /// No client repairs the keys of a detached lease. If the process exited while a node was still connecting, that
+    /// node would never get the key, and the lock would not survive the failure of another node.
     package func waitForSlowerNodes() async {
-        // Each node answers in order, so this read ends after the lease's commands.
+        // Use a read as a barrier: each node replies in order, so the read finishes after the lease's commands.
         var read = AdminRequest.read([redlock.configuration.keyPrefixBytes + resource.bytes])
         read.latestEnd = driver.clock.now() + ttl / 10
         let promise = ReplyPromise<[AdminRequest.Answers]>()
         _ = await promise.waitCancellably(or: { [] }) { driver.post(.adminRequest(read, promise)) }
     }
 
-    /// Ends a lease here that was granted just now, and leaves the lock held.
+    /// Ends the lease in this process without extending it first, and leaves the lock held. Use this only for a lease
+    /// that was just granted or extended.
     package func detachWithoutExtension() async throws(RedlockError) -> LeaseTicket {
         let promise = ReplyPromise<Bool>()
         guard await promise.wait({ driver.post(.detach(session, promise)) }) else {
@@ -151,17 +153,20 @@ extension Redlock.Lease {
 }
 
 extension Redlock {
-    /// Converts a ticket into a lease: extends its keys, and returns once a quorum has done so.
+    /// Converts a ticket into a lease: extends the lock's keys, and returns once a quorum of nodes has confirmed the
+    /// extension.
     ///
-    /// The call waits only for the nodes, for at most two commands (see ``Configuration/nodeTimeout``). A failure
-    /// releases nothing: nodes that responded have extended their keys, and you can retry until the ticket's TTL
-    /// expires. Use the same nodes and key prefix as the ``Redlock`` that created the ticket.
+    /// The call does not wait for the lock, only for the replies to at most two commands (see
+    /// ``Configuration/nodeTimeout``). A failure releases nothing: nodes that responded have extended their keys, and
+    /// you can retry until the ticket's TTL expires. Use the same nodes and key prefix as the ``Redlock`` that created
+    /// the ticket.
     ///
     /// - Parameters:
-    ///   - ticket: What ``Lease/detach()`` returned.
+    ///   - ticket: The ticket that ``Lease/detach()`` returned.
     ///   - autoRenew: Whether the lease is renewed until it is released.
-    /// - Throws: ``RedlockError`` with the code `lost` if the lease has ended, with `unavailable` if too few nodes answered, or with
-    ///   `expired` or `shutDown`; with `invalidArgument` if the ticket has a different key prefix, or needs a larger quorum.
+    /// - Throws: ``RedlockError`` with the code `lost` if the lease has ended, with `unavailable` if too few nodes
+    ///   answered, or with `expired` or `shutDown`; with `invalidArgument` if the ticket has a different key prefix, or
+    ///   needs a larger quorum.
     public func adopt(_ ticket: LeaseTicket, autoRenew: Bool = true) async throws(RedlockError) -> Lease {
         let key = try configuration.key(of: ticket.resource)
         try checkOrigin(of: ticket)
@@ -176,7 +181,8 @@ extension Redlock {
         details.autoRenew = autoRenew
         driver.post(
             .adopt(request, ticket.resource, details, Adoption(ticket.ownerID, fencingToken: ticket.fencingToken)))
-        // A cancelled task gets the lease too: otherwise it would be released, or nobody would know whether it is held.
+        // Ignore cancellation, so that a cancelled task also gets the lease. Cancelling the adoption would either
+        // release the lock, or leave the caller unsure whether the lock is still held.
         await Suspension.wait { request.suspend($0) }
         do throws(RedlockError) {
             return try request.takeLease(Lease.self, of: ticket.resource, ttl: details.ttl, from: self, driver: driver)
@@ -198,10 +204,12 @@ extension Redlock {
     /// Releases the lock of a ticket: deletes its key on each node where the key still has the ticket's owner ID.
     ///
     /// The call never extends the lock, and quarantined nodes count towards the quorum. It uses the ticket's key
-    /// prefix, waits for at most two commands (see ``Configuration/nodeTimeout``), and is safe to retry.
+    /// prefix, waits for the replies to at most two commands (see ``Configuration/nodeTimeout``), and is safe to retry.
     ///
-    /// - Returns: False if the lock had expired, or was lost or released before: another client may have had it meanwhile.
-    /// - Throws: ``RedlockError`` with the code `unavailable` if no quorum of the ticket's nodes confirmed that the key is gone.
+    /// - Returns: False if the lock had expired, or was lost or released before: another client may have acquired the
+    ///   lock meanwhile.
+    /// - Throws: ``RedlockError`` with the code `unavailable` if no quorum of the ticket's nodes confirmed that the key
+    ///   is gone.
     @discardableResult
     public func release(_ ticket: LeaseTicket) async throws(RedlockError) -> Bool {
         let origin = ticket.origin
@@ -210,7 +218,8 @@ extension Redlock {
         let votes = zip(await driver(for: key).adminRequest(.release(key: key, ownerID: ticket.ownerID)), reports).map {
             answers, report -> Vote in
             if let answer = answers.all.first { return answer.vote }
-            // The read has found out why there is no connection.
+            // The node did not reply to the release. If the read above also failed on this node, report the read's
+            // error, because that error explains why there is no connection.
             if case .failure(let failure) = report { return .failed(failure) }
             return .failed(answers.failure ?? .timedOut)
         }
@@ -226,12 +235,14 @@ extension Redlock {
         return !origin.isFreed(by: lacking, deleted: 0)
     }
 
-    /// Whether the ticket was made with another list of nodes, or with other names for them.
+    /// Whether the ticket was created with a different node list, or with different addresses for the same nodes.
     package func hasOtherNodes(than ticket: LeaseTicket) -> Bool {
         ticket.origin.lists != TicketOrigin(self).lists
     }
 
-    /// Whether so many nodes are known to lack the ticket's key that no list has it on a quorum.
+    /// Whether the ticket's lease has certainly ended, because too few nodes for a quorum can still have the ticket's
+    /// key. A node that does not answer is assumed to have the key. While nodes are being replaced, a quorum must be
+    /// ruled out in both the old and the new node list.
     private func isOver(_ ticket: LeaseTicket, key: [UInt8]) async -> Bool {
         guard ticket.origin.sharesList(with: self) else { return false }
         let keys = await readKeys(at: [key])[0].map { try? $0.get() }

@@ -8,7 +8,7 @@ extension Redlock {
     /// let licence = try await redlock.tryAcquire("licences", .permit(of: 10))
     /// ```
     ///
-    /// An exclusive lock can have several names: see ``Resource``.
+    /// An exclusive lock can cover several resources: see ``Resource``.
     ///
     /// Shared locks, permits and locks on several resources need a quorum of Redis or Valkey nodes. Without such a
     /// quorum, or if an argument is out of range, a request fails immediately with the code `invalidArgument`.
@@ -46,17 +46,21 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// reader must release before it asks for the exclusive lock. A reader has no fencing token.
     public static var shared: Self { Self(form: .shared) }
 
-    /// One permit of a semaphore. There are never more holders than permits, and ``Lease/permit`` is the number of the permit.
-    /// A permit has no fencing token. A request that loses the race for ten permits in a row treats the semaphore as full.
+    /// One permit of a semaphore. There are never more holders than permits, and ``Lease/permit`` is the number of the
+    /// permit. A permit has no fencing token.
     ///
-    /// - Parameter count: 1 to 256. Clients may use different counts, as in a rolling deploy. The number of holders then never exceeds
-    ///   the largest count.
+    /// Each attempt asks for one specific permit. If ten attempts in a row lose their permit to other clients, the
+    /// request treats the semaphore as full.
+    ///
+    /// - Parameter count: The number of permits: 1 to 256. Clients may use different counts, as in a rolling deploy.
+    ///   The number of holders then never exceeds the largest count.
     public static func permit(of count: Int) -> Self { Self(form: .permit(of: count)) }
 
     /// An exclusive lock that keeps other clients out for a minimum time, even if it is released earlier.
     ///
-    /// An early release lets the keys expire after the remaining time instead of deleting them. So a job that several machines
-    /// start at about the same time runs once, even if it takes a second and a clock is minutes late:
+    /// An early release lets the keys expire after the remaining time instead of deleting them. So a job that several
+    /// machines start at about the same time runs once, even if the job takes only a second and one machine's clock is
+    /// minutes behind:
     ///
     /// ```swift
     /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840)), waitingUpTo: .zero) { _ in
@@ -64,8 +68,8 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// }
     /// ```
     ///
-    /// The minimum applies once the caller has the lease, even if its work fails. Choose it shorter than the job's period: with
-    /// the same length, the next run finds the lock still held.
+    /// The minimum applies once the caller has the lease, even if its work fails. Choose a minimum that is shorter than
+    /// the job's period: if the two are equal, the next run finds the lock still held.
     ///
     /// If this process dies, the lock expires after its TTL. A node that restarts without its data loses the remaining
     /// hold.
@@ -82,18 +86,19 @@ extension Redlock.LockKind {
 
     var isExclusive: Bool { form == .exclusive }
 
-    /// The numbers of permits that a resource may have.
+    /// The valid range for a semaphore's number of permits.
     package static var permits: ClosedRange<Int> { 1...Limits.permits }
     /// The longest minimum hold: 366 days.
     package static var longest: Duration { .seconds(366 * 86_400) }
 }
 
-// MARK: - What follows from a kind
+// MARK: - Validation and engine requests
 
 extension Redlock.LockKind {
     var hasMinimumHold: Bool { if case .minimumHold = form { true } else { false } }
 
-    /// Throws if a number is out of its range, or if the resource cannot have this kind of lock.
+    /// Throws if the permit count or the minimum hold is out of range, or if the resource does not support this kind of
+    /// lock.
     func check(_ resource: Resource) throws(RedlockError) {
         let problem: String
         switch form {
@@ -110,7 +115,8 @@ extension Redlock.LockKind {
         throw RedlockError(.invalidArgument, problem, resource: resource)
     }
 
-    /// Turns the request for an exclusive lock into one of this kind. The engine knows the kind only by what this writes.
+    /// Changes a request for an exclusive lock into a request for this kind of lock. The engine never sees the
+    /// `LockKind`, only the fields that are set here.
     func apply(to request: inout AcquireRequest, hasFencing: inout Bool, resource: Resource) throws(RedlockError) {
         try check(resource)
         switch form {
@@ -126,7 +132,8 @@ extension Redlock.LockKind {
         }
     }
 
-    /// Whether a lease in this mode gives all that the kind guarantees.
+    /// Whether a lease that is held in `mode` provides all guarantees of this kind of lock, so that a reentrant call
+    /// can use that lease.
     func isCovered(by mode: Mode) -> Bool {
         switch (form, mode) {
         case (.permit(let count), .permit(_, let held)): count == held

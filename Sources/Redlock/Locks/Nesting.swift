@@ -1,14 +1,15 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// The leases under which the current task runs, so that it does not wait for itself.
+/// The leases that the current task holds. Used to detect a nested request for the same lock, which would deadlock.
 ///
-/// A body runs in a task of its own, which counts as its caller's task. Every other task inherits the task-local value too, but does
-/// not own it: such a task waits for the lock like anybody else.
+/// A body runs in its own task, which also holds the leases of the calling task. Tasks that the body starts inherit the
+/// task-local value, but do not hold the leases: such a task waits for the lock like any other caller.
 struct HeldLeases: Sendable {
     @TaskLocal private static var inherited: HeldLeases?
 
-    /// Nil once the body has ended, because another task may then get the same address.
+    /// The address of the task that holds the leases. Set to nil when the body finishes, because another task may then
+    /// reuse the address.
     private let task: Locked<Int?>
     private let leases: [Lease]
 
@@ -19,19 +20,21 @@ struct HeldLeases: Sendable {
         return inherited.leases.filter { !$0.state.releaseBegun }
     }
 
-    /// The lease of the resource, or of one of several, if the current task holds it by this instance.
+    /// Returns the current task's lease from `redlock` that has at least one resource in common with `resource`; nil if
+    /// there is none.
     static func lease(of resource: Resource, by redlock: Redlock) -> Lease? {
         ofThisTask.last { $0.redlock === redlock && $0.resource.overlaps(resource) }
     }
 
-    /// Runs `body` in the current task, which holds these leases.
+    /// Runs `body` in the current task, and records that this task holds `leases` meanwhile.
     static func holding<Value>(
         _ leases: [Lease], isolation: isolated (any Actor)?, _ body: () async throws -> Value
     ) async throws -> Value {
         let held = HeldLeases(task: Locked(currentTask), leases: leases)
         defer { held.task.withLock { $0 = nil } }
         return try await $inherited.withValue(held) {
-            // Without the capture, this closure leaves the actor, and so does `body`. The compiler does not notice.
+            // Capture `isolation`, or this closure and `body` would run off the caller's actor. The compiler does
+            // not warn about that.
             _ = isolation
             return try await body()
         }
@@ -39,7 +42,8 @@ struct HeldLeases: Sendable {
 }
 
 extension Redlock.Lease {
-    /// Returns this lease for a reentrant call, if it gives all that the call asks for.
+    /// Returns this lease for use by a reentrant call. Throws `alreadyHeld` if the lease does not cover the requested
+    /// resources and kind of lock.
     func covering<Held>(_ wanted: Resource, kind: LockKind<Held>) throws(RedlockError) -> Held {
         try kind.check(wanted)
         guard kind.isCovered(by: mode), let lease = self as? Held else {

@@ -1,15 +1,17 @@
 internal import RedlockCore
 internal import RedlockIO
 
-// Every body is `nonisolated(nonsending)`, the default of this package, so it runs on the caller's actor. The plain async function type
-// would accept more callers. But Swift 6.3 runs such a closure off the actor if it is written in a nonsending function, and does not warn.
+// Every `body` parameter is `nonisolated(nonsending)`, the default in this package, so the body runs on the caller's
+// actor. Do not change the parameters to the plain async function type, although more callers could use that type. If a
+// plain async closure is written inside a nonsending function, Swift 6.3 silently runs the closure off the actor.
 
 extension Redlock {
-    /// Runs `body` under the lease, and releases it.
+    /// Runs `body` under the lease, and then releases the lease.
     ///
-    /// - Returns: Nil if the lease was over before `body` began: it did not run, and the lease is not released.
-    /// - Throws: The loss of the lease, or else the error of `body`. During a shutdown, `shutDown` replaces that error. Every
-    ///   ``RedlockError`` gets the result of this body.
+    /// - Returns: The result of `body`; nil if the lease became invalid before `body` could start. In that case `body`
+    ///   did not run, and the lease is not released.
+    /// - Throws: The lease's loss if there is one, and otherwise the error of `body`. During a shutdown, `shutDown`
+    ///   replaces the error of `body`. Every ``RedlockError`` has the outcome of `body` in ``RedlockError/bodyResult``.
     func run<Held, Value>(
         _ body: (Held) async throws -> Value, under lease: Held, kind: LockKind<Held>,
         isolation: isolated (any Actor)?
@@ -24,21 +26,23 @@ extension Redlock {
         return try result.mapError { (lease.loss ?? $0 as? RedlockError)?.replacing(result) ?? $0 }.get()
     }
 
-    /// Runs `body` in a task of its own, which is cancelled if the lease is lost or the caller is cancelled.
+    /// Runs `body` in a new task, which is cancelled if the lease is lost or the caller is cancelled.
     ///
-    /// - Returns: Nil if the lease was over before `body` began.
+    /// - Returns: The result of `body`; nil if the lease became invalid before `body` could start.
     func execute<Value>(under lease: Lease, isolation: isolated (any Actor)?, _ body: () async throws -> Value) async
         -> Result<Value, any Error>?
     {
-        // A manual clock can pass the loss in no time, so the body begins only when a loss can cancel it.
+        // With a test's manual clock, the body must not start until `cancelAtLoss` is set up below. Otherwise the test
+        // could advance the clock and lose the lease while nothing is ready to cancel the body.
         let watched = driver.clock.isManual ? ReplyPromise<Void>() : nil
         let held = HeldLeases.ofThisTask + [lease]
         let executor = preferredExecutor()
         return await withoutActuallyEscaping(body) { body in
-            // A manual clock must stand still until a loss can cancel the new task.
+            // A test's manual clock does not advance while a `PacedTask` is marked as running. Mark it as running until
+            // `cancelAtLoss` is set up for the new task.
             let paced = PacedTask.current
             paced?.resume()
-            // The task runs on the actor, because it captures `isolation`.
+            // The new task runs on the caller's actor, because the closure captures `isolation`.
             let work = Task { () async throws -> BodyValue<Value>? in
                 await watched?.wait()
                 guard await lease.isValidAfterCheck() else { return nil }
@@ -62,29 +66,34 @@ extension Redlock {
 }
 
 extension Redlock.Lease {
-    /// Notes that the work begins, so that a minimum hold applies.
+    /// Records that the work has started, which activates the minimum hold. If the lease is released before this call,
+    /// the minimum hold does not apply.
     package func beginWork(_ kind: LockKind<some Lease>) {
         guard kind.hasMinimumHold else { return }
         state.withLock { $0.hasMinimumHold = true }
         driver.post(.beginWork(session))
     }
 
-    /// Releases the lock, and throws the loss of the lease if there was one. A shutdown is no loss if the work ended under a valid lock.
+    /// Releases the lock, and throws if the lease was lost. Does not throw `shutDown` if the work finished before the
+    /// lease expired.
     package func releaseAfterWork() async throws(RedlockError) {
         let lapse = await lossOrLapse()
         let hadExpired = isOver
         await sendRelease()
-        // The release may find the lock gone, and that loss replaces a shutdown.
+        // Read `loss` again, because the release may have discovered that the nodes no longer had the key. In that
+        // case, throw `lost` even during a shutdown.
         if let loss = loss ?? lapse, loss.code != .shutDown || hadExpired { throw loss }
     }
 
-    /// Whether the nodes have kept other clients out until this instant, even if the holder was told to stop before.
+    /// Whether the nodes have excluded other clients until `instant`. This can be true even if the holder was told to
+    /// stop earlier.
     package func wasExclusive(until instant: ContinuousClock.Instant) -> Bool {
         instant < validUntil && !state.withLock { $0.mayHaveLostKeys }
     }
 }
 
-/// The task executor that the current task prefers. A new task does not inherit it.
+/// Returns the current task's preferred executor. A new task does not inherit the preference, so it must be passed on
+/// explicitly.
 private func preferredExecutor() -> (any TaskExecutor)? {
     guard #available(macOS 26.4, *) else { return nil }
     return unsafe withUnsafeCurrentTask { unsafe $0?.unownedTaskExecutor?.asTaskExecutor() }
@@ -96,19 +105,19 @@ private func withContextOfBody<Value>(
 ) async throws -> Value {
     try await WaitScope.$current.withValue(nil) {
         try await withTaskExecutorPreference(executor, isolation: isolation) {
-            // Without the capture, this closure leaves the actor, and so does `body`.
+            // Capture `isolation`, or this closure and `body` would run off the caller's actor.
             _ = isolation
-            // The preference takes effect only at the next suspension.
+            // Yield, because the executor preference takes effect only at the next suspension point.
             if executor != nil { await Task.yield() }
             return try await body()
         }
     }
 }
 
-/// What a body returned.
+/// A wrapper that lets a body's task return a value that is not `Sendable`.
 ///
-/// The result of a task must be `Sendable`. The value need not be: it has one reader, which has the isolation of the task
-/// and reads it after the task has ended.
+/// This is safe, because the value has a single reader, which has the same isolation as the task and reads the value
+/// only after the task has finished.
 private struct BodyValue<Value>: @unchecked Sendable {
     let value: Value
 }

@@ -1,4 +1,5 @@
-// The calls without a kind. Swift allows no default for a generic argument that the type of the body depends on.
+// Overloads without the `kind` parameter. `kind` cannot simply have a default value: it determines a generic type that
+// the body's signature also uses, and Swift allows no default in that case.
 extension Redlock {
     /// Acquires an exclusive lock, runs `body` while the lock is renewed, and releases it, even if `body` throws.
     ///
@@ -12,17 +13,19 @@ extension Redlock {
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
     /// - Parameters:
-    ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
-    ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s. `body` may take longer.
-    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Zero or less does not wait for a holder.
+    ///   - resource: The resource to lock, or several: `["a", "b"]` (see ``Resource``).
+    ///   - ttl: The time after which the lock expires if its holder dies: 10 ms (on etcd 5 s) to 24 hours. Default:
+    ///     ``Configuration/ttl``, 30 s. `body` may take longer.
+    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. With zero or
+    ///     less, the call does not wait for a holder.
     ///   - reentrant: Whether `body` runs at once if this task holds the lock already. Default false.
     ///   - isolation: The caller's actor. Keep the default.
-    ///   - body: The work that needs the lock. Its argument is the lease.
+    ///   - body: The work that needs the lock. Receives the lease as its argument.
     /// - Returns: The value that `body` returned.
-    /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError``.
-    ///   With the codes `lost` and `shutDown`, `body` may have run, partly or completely: see ``RedlockError/bodyResult``.
-    ///   `body` has not started if the code is `heldByAnother`,
-    ///   `unavailable` (too few nodes answer), `expired` (they answered too late), `accessDenied`, `alreadyHeld` (by this task) or
+    /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or
+    ///   ``RedlockError``. With the codes `lost` and `shutDown`, `body` may have run, partly or completely: see
+    ///   ``RedlockError/bodyResult``. `body` has not started if the code is `heldByAnother`, `unavailable` (too few
+    ///   nodes answer), `expired` (they answered too late), `accessDenied`, `alreadyHeld` (by this task) or
     ///   `invalidArgument`, unless `body` itself threw that error for another lock.
     public func withLock<Value>(
         _ resource: some ResourceConvertible, ttl: Duration? = nil, waitingUpTo wait: Duration,
@@ -33,10 +36,10 @@ extension Redlock {
             resource, .exclusive, ttl: ttl, waitingUpTo: wait, reentrant: reentrant, isolation: isolation, body)
     }
 
-    /// Runs `body` under an exclusive lock if no other client holds it. It does not wait for a holder, and is otherwise like
-    /// ``withLock(_:ttl:waitingUpTo:reentrant:isolation:_:)``.
+    /// Runs `body` under an exclusive lock if no other client holds it. Does not wait for a holder, and otherwise
+    /// behaves like ``withLock(_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
-    /// - Returns: What `body` returned; nil if another client holds the lock.
+    /// - Returns: The value that `body` returned; nil if another client holds the lock.
     /// - Throws: The same errors as `withLock`, except `heldByAnother`. If too few nodes are reachable, the call throws
     ///   instead of returning nil.
     public func withLockIfAvailable<Value>(
@@ -47,7 +50,8 @@ extension Redlock {
         try await withLockIfAvailable(resource, .exclusive, ttl: ttl, isolation: isolation, body)
     }
 
-    /// Runs `body` once, without a fencing token: see ``once(_:_:run:ttl:waitingUpTo:rememberedFor:rerun:policy:isolation:_:)``.
+    /// Runs `body` under an exclusive lock without a fencing token, unless this run has already succeeded. See
+    /// ``once(_:_:run:ttl:waitingUpTo:rememberedFor:rerun:policy:isolation:_:)``.
     @discardableResult
     public func once<Value>(
         _ resource: some ResourceConvertible, run: ScheduledRun, ttl: Duration? = nil,

@@ -3,12 +3,13 @@ internal import RedlockIO
 internal import RedlockPlatform
 
 extension Redlock {
-    /// The name of a locked resource: 1 to 1,024 bytes including the prefix. All byte values are allowed. Or 2 to 32 resources that are
-    /// locked together. A name must not begin like a node's URL, such as `redis://`.
+    /// The name of a locked resource: 1 to 1,024 bytes including the prefix. All byte values are allowed. A value can
+    /// also be a group of 2 to 32 resources that are locked together. A name must not begin like a node's URL, such as
+    /// `redis://`.
     ///
-    /// The name is the Redis key, unchanged. So a lock excludes clients of other libraries that use the same key. Write a
-    /// resource as a literal, `"invoice:\(id)"`, or create it from a string or from bytes. The functions that lock also take a
-    /// `String` (``ResourceConvertible``).
+    /// The name is the Redis key, unchanged. So a lock excludes clients of other libraries that use the same key. Write
+    /// a resource as a literal, `"invoice:\(id)"`, or create it from a string or from bytes. The locking functions also
+    /// accept a `String` (``ResourceConvertible``).
     ///
     /// An array literal names several resources: either all are locked or none. Their order does not matter.
     ///
@@ -18,10 +19,10 @@ extension Redlock {
     /// }
     /// ```
     public struct Resource: Hashable, Sendable {
-        /// It needs no more space than an array.
+        /// One resource name, or several. This enum is no larger than a single array.
         private enum Name: Hashable, Sendable {
             case one([UInt8])
-            /// Sorted, so that the order in which they are given never matters.
+            /// Several names, sorted so that the order in which the caller gave them never matters.
             case several([[UInt8]])
         }
 
@@ -45,10 +46,11 @@ extension Redlock {
             name = .one([UInt8](bytes))
         }
 
-        /// Creates several resources that are locked together, all of them or none.
+        /// Creates a group of resources that are locked together: either all or none.
         ///
-        /// - Parameter resources: 1 to 32 different resources. ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` and the other functions
-        ///   that lock check this.
+        /// - Parameter resources: 1 to 32 different resources.
+        ///   ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` and the other locking functions check
+        ///   this limit.
         public init(all resources: some Sequence<Resource>) {
             let names = resources.flatMap(\.names)
             name = names.count == 1 ? .one(names[0]) : .several(names.sorted { $0.lexicographicallyPrecedes($1) })
@@ -66,13 +68,14 @@ extension Redlock {
 
         var isSeveral: Bool { if case .several = name { true } else { false } }
 
-        /// Whether a task that holds this waits for itself if it asks for the other.
+        /// Whether the two values have a resource name in common. A task that holds one and requests the other would
+        /// deadlock.
         func overlaps(_ other: Resource) -> Bool {
             guard isSeveral || other.isSeveral else { return self == other }
             return other.names.contains { names.contains($0) }
         }
 
-        /// Whether the holder of this resource holds the other too.
+        /// Whether every resource name in `other` is also in this value.
         func includes(_ other: Resource) -> Bool { other.names.allSatisfy { names.contains($0) } }
     }
 }
@@ -85,7 +88,7 @@ extension Redlock.Resource: ExpressibleByStringLiteral, ExpressibleByStringInter
 }
 
 extension Redlock.Resource: ExpressibleByArrayLiteral {
-    /// Creates several resources that are locked together, as ``init(all:)`` does.
+    /// Creates a group of resources that are locked together, as ``init(all:)`` does.
     public init(arrayLiteral resources: Redlock.Resource...) {
         self.init(all: resources)
     }
@@ -100,9 +103,9 @@ extension Redlock.Resource: CustomStringConvertible {
 }
 
 extension Redlock.Configuration {
-    /// The key of a request for several resources.
+    /// Returns the keys of several resources, joined into the single key field of a request.
     ///
-    /// - Throws: ``RedlockError`` with the code `invalidArgument` if they cannot be locked together.
+    /// - Throws: ``RedlockError`` with the code `invalidArgument` if the resources cannot be locked together.
     func listKey(of resources: Resource) throws(RedlockError) -> [UInt8] {
         let names = resources.names
         guard (1...Limits.names).contains(names.count) else {

@@ -1,5 +1,6 @@
 extension Redlock {
-    /// A value that names what is locked: a ``Resource``, a `String`, or an array of them for several resources at once.
+    /// A value that identifies a resource to lock: a ``Resource``, a `String`, or an array of these to lock several
+    /// resources at once.
     ///
     /// Conform your own type to this protocol to define its lock names in one place:
     ///

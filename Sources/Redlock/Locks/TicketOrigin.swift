@@ -1,28 +1,31 @@
 internal import RedlockCore
 
-/// Where the keys of a ticket are, so that a client with other settings can say so.
+/// The key prefix and the nodes of the client that created a ticket. A client with different settings uses these to
+/// detect the mismatch.
 struct TicketOrigin: Hashable, Sendable {
     let keyPrefix: [UInt8]
-    /// A digest of each node's database, for one list or two.
+    /// The node lists: one list, or two while nodes are being replaced. Each node is represented by a hash of its
+    /// endpoint and database.
     let lists: [Set<UInt32>]
 
-    /// The quorum of the longer list.
+    /// The quorum size of the longest node list.
     var quorum: Int { lists.map { Rules.quorum(of: $0.count) }.max() ?? 1 }
 
     func sharesList(with redlock: Redlock) -> Bool { TicketOrigin(redlock).lists.contains(where: lists.contains) }
 
-    /// Whether the lock is free again.
+    /// Whether the ticket's key is gone from a quorum of the ticket's nodes.
     ///
     /// - Parameters:
     ///   - databases: The nodes that confirmed that they do not have the key.
-    ///   - deleted: How many of them had it. These are nodes of the ticket, whatever they are called here.
+    ///   - deleted: The number of these nodes that had the key and deleted it. Such a node must be one of the ticket's
+    ///     nodes, even if this client uses a different address for it.
     func isFreed(by databases: [String], deleted: Int) -> Bool {
         let confirmed = databases.map(Self.digest)
         return deleted >= Rules.quorum(of: Set(lists.joined()).count)
             || lists.allSatisfy { $0.intersection(confirmed).count >= Rules.quorum(of: $0.count) }
     }
 
-    /// FNV-1a. The standard library's hashes differ between processes.
+    /// Returns the FNV-1a hash. Swift's `Hasher` is not usable here, because its results differ between processes.
     private static func digest(_ database: String) -> UInt32 {
         database.utf8.reduce(0x811c_9dc5) { ($0 ^ UInt32($1)) &* 0x0100_0193 }
     }
@@ -35,7 +38,7 @@ extension TicketOrigin {
         lists = all.map { Set($0.map { Self.digest(redlock.databases[$0]) }) }
     }
 
-    /// The lists as text: `-` between two nodes, `_` between two lists.
+    /// The node lists as they appear in a ticket: `-` separates two nodes, and `_` separates two lists.
     var nodesText: String {
         lists.map { $0.sorted().map { String($0, radix: 16) }.joined(separator: "-") }.joined(separator: "_")
     }

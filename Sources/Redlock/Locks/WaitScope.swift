@@ -11,13 +11,14 @@ extension Redlock {
     /// }
     /// ```
     ///
-    /// After the signal, every call in `operation` that asks for a lock throws `CancellationError`, and this function then returns.
-    /// The body of a leader is cancelled, because it does not finish by itself.
+    /// After the signal, every call in `operation` that asks for a lock throws `CancellationError`, and this function
+    /// then returns. The body of a leader is cancelled, because it does not finish by itself.
     ///
     /// - Parameters:
-    ///   - signal: Returns or throws when the waits should end. It is cancelled if `operation` ends first.
+    ///   - signal: A function that returns or throws when the waits should end. It is cancelled if `operation` ends
+    ///     first.
     ///   - isolation: The caller's actor. Keep the default.
-    ///   - operation: The code that locks.
+    ///   - operation: The code that acquires locks.
     /// - Throws: Any other error that `operation` throws.
     public func withWaitsEnding(
         when signal: @escaping @Sendable () async throws -> Void, isolation: isolated (any Actor)? = #isolation,
@@ -43,9 +44,10 @@ extension Redlock {
     }
 }
 
-/// The waits of one call of ``Redlock/withWaitsEnding(when:isolation:_:)``. To them, its end is the same as the cancellation of their task.
+/// The scope of one call of ``Redlock/withWaitsEnding(when:isolation:_:)``. Ending the scope interrupts all waits
+/// inside it, as task cancellation would.
 final class WaitScope: Sendable {
-    /// Nil in the body of a lock.
+    /// The scope of the current task. Nil inside a lock's body, so that a running body can still acquire other locks.
     @TaskLocal static var current: WaitScope?
 
     private struct State {
@@ -66,7 +68,8 @@ final class WaitScope: Sendable {
         if isInterrupted { throw CancellationError() }
     }
 
-    /// Suspends the task like ``Suspension/wait(onCancel:_:)``, and calls `interrupt` if it is cancelled or its scope ends.
+    /// Suspends the task like ``Suspension/wait(onCancel:_:)``, and calls `interrupt` if the task is cancelled or its
+    /// scope ends.
     static func suspend(interrupt: @escaping @Sendable () -> Void, _ body: (Suspension) -> Void) async {
         let scope = current
         let id = scope?.add(interrupt)
@@ -76,7 +79,7 @@ final class WaitScope: Sendable {
 
     func remove(_ id: Int?) { if let id { state.withLock { $0.handlers[id] = nil } } }
 
-    /// Calls the handler when the scope ends, or at once if it has ended.
+    /// Registers a handler that is called when the scope ends, or immediately if the scope has already ended.
     func add(_ handler: @escaping @Sendable () -> Void) -> Int {
         let (id, hasEnded) = state.withLock { state in
             state.count += 1

@@ -1,16 +1,17 @@
 /// A day of the Gregorian calendar.
 package struct CivilDate: Hashable, Sendable {
     package let year: Int64
-    /// 1 to 12.
+    /// The month, from 1 to 12.
     package let month: Int64
-    /// 1 to 31.
+    /// The day of the month, from 1 to 31.
     package let day: Int64
-    /// 0 for Sunday to 6.
+    /// The day of the week, from 0 (Sunday) to 6 (Saturday).
     let weekday: Int64
 
     /// - Parameter days: Days since 1 January 1970.
     package init(days: Int64) {
-        // Years begin in March here, so that the leap day is their last day. Day 0 is 1 March of the year 0, a Wednesday.
+        // This calculation starts each year in March, so that the leap day is the last day of the year. Day 0 is 1
+        // March of the year 0, a Wednesday.
         let days = days + 719_468
         let dayOfEra = days % 146_097
         let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365

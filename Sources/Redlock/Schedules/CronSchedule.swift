@@ -1,12 +1,15 @@
 package import RedlockJobs
 
-/// The five fields of a crontab line, with the forms that a Kubernetes CronJob adds. Changes of the clock are treated as in Debian's cron(8).
+/// A parsed cron expression: the five fields of a crontab line, with the extra syntax of a Kubernetes CronJob. Daylight
+/// saving changes are handled as in Debian's cron(8).
 package struct CronSchedule: Hashable, Sendable {
-    /// A time zone: how many minutes its clock is ahead of UTC, at a minute since 1970.
+    /// A time zone as a function: takes a time in minutes since 1970, and returns the zone's offset from UTC in minutes
+    /// (positive is east).
     package typealias Zone = (Int64) -> Int64
 
     private static let minutesPerDay: Int64 = 1_440
-    /// The longest time between two runs, in days: 29 February falls on each weekday within 40 years.
+    /// An upper bound on the days between two runs. The rarest date is 29 February on a given weekday, which occurs at
+    /// least every 40 years.
     private static let longestGap: Int64 = 41 * 366
     private static let nicknames = [
         "@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@weekly": "0 0 * * 0",
@@ -33,7 +36,9 @@ package struct CronSchedule: Hashable, Sendable {
         months = try Field(
             words[3], name: "month", limits: 1...12, names: "jan feb mar apr may jun jul aug sep oct nov dec")
         weekdays = try Field(words[4], name: "weekday", limits: 0...7, names: "sun mon tue wed thu fri sat")
-        // Both fields must match if one of them begins with `*`, says crontab(5); if one of them includes a plain `*`, says Kubernetes.
+        // Reject an expression that crontab(5) and Kubernetes interpret differently. Normally a date is due if its day
+        // or its weekday matches. If one of these fields includes a plain `*`, the day and the weekday must both match.
+        // crontab applies that rule to any field that begins with `*`, such as `*/2`, but Kubernetes does not.
         guard (days.isStar || weekdays.isStar) == (days.isUnrestricted || weekdays.isUnrestricted) else {
             throw RedlockError(
                 .invalidArgument,
@@ -43,7 +48,8 @@ package struct CronSchedule: Hashable, Sendable {
         }
     }
 
-    /// The due times around a time in milliseconds since 1970; nil if the job is never due, as on 30 February.
+    /// Returns the last and the next due time relative to `now`, in milliseconds since 1970. Returns nil if the job is
+    /// never due, as on 30 February.
     package func times(at now: Int64, in zone: Zone) -> DueTimes? {
         let minute = now / 60_000
         guard let last = search(from: minute, by: -1, zone: zone),
@@ -58,15 +64,21 @@ package struct CronSchedule: Hashable, Sendable {
         var minute = start
         while minute >= 0, abs(minute - start) <= Self.longestGap * Self.minutesPerDay {
             if isDue(at: minute, zone: zone) { return minute }
-            // No zone is a day away from UTC, so no due time is passed over.
+            // To search faster, advance by a whole day while the nearest matching date is more than two days away. This
+            // cannot miss a due time, because local time differs from UTC by less than a day.
             let isNear = (-2...2).contains { matches(day: minute / Self.minutesPerDay + $0) }
             minute += isNear ? step : step * Self.minutesPerDay
         }
         return nil
     }
 
-    /// A job at a fixed time of day is due once when the clock changes: right after a change that skips its time, and only the
-    /// first time in an hour that is repeated. Other jobs are due whenever the clock shows their time.
+    /// Whether the job is due at this minute since 1970.
+    ///
+    /// A daylight saving change neither drops nor repeats a run at a fixed time of day:
+    /// - If the change skips that time, the job is due right after the change.
+    /// - If that time occurs twice, the job is due only the first time.
+    ///
+    /// A job whose minute or hour field begins with `*` is due whenever the local time matches.
     private func isDue(at minute: Int64, zone: Zone) -> Bool {
         let offset = zone(minute)
         guard !minutes.isStar, !hours.isStar else { return matches(minute + offset) }
@@ -80,7 +92,8 @@ package struct CronSchedule: Hashable, Sendable {
         minutes.contains(local % 60) && hours.contains(local / 60 % 24) && matches(day: local / Self.minutesPerDay)
     }
 
-    /// If both the day and the weekday are restricted, one of them is enough.
+    /// Whether the date matches the schedule. If both the day of the month and the weekday are restricted, matching
+    /// either one is enough.
     private func matches(day: Int64) -> Bool {
         let date = CivilDate(days: day)
         let isDay = days.contains(date.day) || days.hasLast && CivilDate(days: day + 1).day == 1
@@ -91,7 +104,8 @@ package struct CronSchedule: Hashable, Sendable {
 }
 
 extension CronSchedule {
-    /// A list of `*`, `5` or `1-5`, each with an optional step: `*/15`, or `5/15` from 5 on. `?` is the same as `*`.
+    /// One cron field: a comma-separated list of `*`, `5` or `1-5`. Each item may have a step, as in `*/15` or `5/15`
+    /// (every 15, starting at 5). `?` is the same as `*`.
     private struct Field: Hashable, Sendable {
         private var bits: UInt64 = 0
         let isStar: Bool
@@ -133,7 +147,8 @@ extension CronSchedule {
                 let first = ends.first, let last = ends.last, first <= last
             else { return nil }
             guard parts.count == 2, ends.count == 1 else { return stride(from: first, through: last, by: step) }
-            // The week ends with Saturday, although Sunday can be written as 7.
+            // An item such as `1/2` has no explicit end, so it runs to the field's last value. For weekdays, that value
+            // is 6 (Saturday) and not 7, which is only another number for Sunday.
             let end = names.isEmpty ? limits.upperBound : limits.lowerBound + names.count - 1
             return stride(from: first, through: max(first, end), by: step)
         }

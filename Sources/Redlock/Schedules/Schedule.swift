@@ -1,11 +1,11 @@
 internal import RedlockIO
 
 extension Redlock {
-    /// When a job is due.
+    /// The times at which a job is due.
     public struct Schedule: Sendable {
         package let timetable: Timetable
 
-        /// Due at each multiple of the period since 1970 (UTC), plus the offset.
+        /// Creates a schedule that is due at each multiple of the period since 1970 (UTC), plus the offset.
         ///
         /// - Parameters:
         ///   - period: 1 s to 366 days.
@@ -15,25 +15,30 @@ extension Redlock {
             Schedule(timetable: try Timetable(every: period, offset: offset))
         }
 
-        /// Creates a schedule from a crontab(5) or Kubernetes CronJob expression: `0 3 * * *`, `0/5 * ? * MON-FRI`, `@daily`, `@every 1h30m`.
-        /// As in Quartz, the day `L` is the last of the month.
+        /// Creates a schedule from a crontab(5) or Kubernetes CronJob expression: `0 3 * * *`, `0/5 * ? * MON-FRI`,
+        /// `@daily`, `@every 1h30m`. As in Quartz, the day `L` is the last of the month.
         ///
         /// If a daylight saving change skips the scheduled time of day, the run is due right after the change. If that
         /// time occurs twice, the run is due at the first occurrence.
         ///
         /// - Parameters:
         ///   - expression: The cron expression. It may begin with `CRON_TZ=ZONE` or `TZ=ZONE`, instead of `timeZone`.
-        ///   - timeZone: A name such as `Europe/Berlin`, which needs the package tzdata, or `UTC`. By default it is the variable `CRON_TZ`, or else
-        ///     `TZ`, or else the machine's zone. It must be the same in all processes.
-        /// - Throws: ``RedlockError`` with the code `invalidArgument` if the expression is invalid or never due, or its time zone is unknown.
+        ///   - timeZone: A name such as `Europe/Berlin`, which needs the package tzdata, or `UTC`. By default, the zone
+        ///     comes from the variable `CRON_TZ`, or else `TZ`, or else the machine's zone. All processes must use the
+        ///     same zone.
+        /// - Throws: ``RedlockError`` with the code `invalidArgument` if the expression is invalid or never due, or its
+        ///   time zone is unknown.
         public static func cron(_ expression: String, timeZone: String? = nil) throws(RedlockError) -> Schedule {
             Schedule(timetable: try Timetable(cron: expression, timeZone: timeZone))
         }
 
-        /// The run that is due now. A process that starts late gets the run that it missed. A run counts as due
-        /// 10 s early, or a tenth of the period if that is less, because this clock may be behind the one that starts the job.
+        /// Returns the run that is due now. A process that starts late gets the run that it missed.
         ///
-        /// - Parameter client: The client whose clock to use, so that a test can set the time. Default: the machine's clock.
+        /// A run is treated as due 10 s early, or a tenth of the period if that is less, because this machine's clock
+        /// may be behind the clock of the scheduler that starts the job.
+        ///
+        /// - Parameter client: The client whose clock to use, so that a test can set the time. Default: the machine's
+        ///   clock.
         /// - Throws: ``RedlockError`` with the code `invalidArgument` if the clock is not set, and shows the year 1970.
         public func dueRun(on client: Redlock? = nil) throws(RedlockError) -> ScheduledRun {
             try timetable.run(startedAt: client?.driver.clock.wallMilliseconds ?? WallClock.microseconds / 1_000)

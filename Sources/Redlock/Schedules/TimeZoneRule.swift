@@ -1,10 +1,12 @@
-/// A time zone that is the same each year, as POSIX writes it: `JST-9`, or `CET-1CEST,M3.5.0,M10.5.0/3`. Times are in seconds.
+/// A time zone in the POSIX `TZ` format, such as `JST-9` or `CET-1CEST,M3.5.0,M10.5.0/3`. The same rule applies every
+/// year. Times are in seconds.
 struct TimeZoneRule: Sendable {
-    /// Ahead of UTC.
+    /// The offset of standard time from UTC, in seconds (positive is east).
     private let standardOffset: Int64
     private var summer: (offset: Int64, start: Change, end: Change)?
 
-    /// `M3.5.0/2` is 02:00 on the last (5) Sunday (0) of March, by the clock before the change.
+    /// The start or end of daylight saving time. `M3.5.0/2` means the last (5) Sunday (0) of March (3) at 02:00, in the
+    /// local time before the change.
     private struct Change {
         let month: Int64
         let week: Int64
@@ -30,7 +32,7 @@ struct TimeZoneRule: Sendable {
         }
     }
 
-    /// Nil for any other text.
+    /// Parses a POSIX `TZ` string. Returns nil if the text is malformed or uses an unsupported form.
     init?(_ text: Substring) {
         let parts = text.split(separator: ",")
         var zones = parts.first ?? ""
@@ -46,12 +48,13 @@ struct TimeZoneRule: Sendable {
         let year = CivilDate(days: time / 86_400).year
         let start = summer.start.localTime(in: year) - standardOffset
         let end = summer.end.localTime(in: year) - summer.offset
-        // In the south, summer includes the turn of the year.
+        // In the southern hemisphere, daylight saving time spans the new year, so `start` is after `end`.
         let isSummer = start <= end ? (start..<end).contains(time) : !(end..<start).contains(time)
         return isSummer ? summer.offset : standardOffset
     }
 
-    /// Reads a name and its offset, such as `CET-1` or `<+04>-4`. POSIX counts hours to the west.
+    /// Consumes a zone name and its offset, such as `CET-1` or `<+04>-4`. Returns the offset in seconds with the sign
+    /// reversed, because POSIX offsets are positive west of UTC.
     private static func takeOffset(from text: inout Substring) -> Int64? {
         let rest = text.first == "<" ? text.drop { $0 != ">" }.dropFirst() : text.drop(while: \.isLetter)
         guard text.count - rest.count >= 3 else { return nil }
@@ -60,7 +63,7 @@ struct TimeZoneRule: Sendable {
         return seconds(in: digits).map { -$0 }
     }
 
-    /// Reads `[-]hours[:minutes[:seconds]]`.
+    /// Parses `[-]hours[:minutes[:seconds]]` into seconds.
     private static func seconds(in text: Substring) -> Int64? {
         let words = text.trimmingPrefix("-").split(separator: ":")
         let numbers = words.compactMap { UInt8($0) }

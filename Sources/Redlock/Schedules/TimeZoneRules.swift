@@ -1,25 +1,28 @@
 internal import RedlockPlatform
 
-/// A time zone, from its file in the system's database (RFC 8536).
+/// A time zone, loaded from its file in the system's time zone database (RFC 8536).
 ///
-/// libc knows one zone for the whole process, and choosing another by `setenv` would race with all other threads.
+/// libc is not used, because it has only one zone for the whole process, and switching zones with `setenv` would race
+/// with all other threads.
 package struct TimeZoneRules: Sendable {
-    /// The files of tzdata have less than 4 kB.
+    /// The maximum number of bytes read from a zone file. The files in tzdata are smaller than 4 kB.
     private static let fileBytes = 65_536
 
-    /// For messages.
+    /// The name of the zone, as shown in messages.
     package let name: String
-    /// Oldest first. Times are seconds since 1970, and offsets are seconds ahead of UTC.
+    /// The changes of the zone's offset, oldest first. Times are seconds since 1970, and offsets are seconds ahead of
+    /// UTC.
     private var transitions: [(time: Int64, offset: Int64)] = []
-    /// Applies from the last transition on.
+    /// The yearly rule that applies from the last transition on.
     private var rule: TimeZoneRule?
 
-    /// - Parameter given: Nil for the zone that cron would use.
+    /// - Parameter given: The name of the zone; nil to use `CRON_TZ`, or else `TZ`, or else the machine's zone, as cron
+    ///   does.
     /// - Throws: ``RedlockError`` with the code `invalidArgument` if there is no such zone.
     init(named given: String?) throws(RedlockError) {
         let cronZone = environmentVariable("CRON_TZ").flatMap { $0.isEmpty ? nil : $0 }
         guard let zone = (given ?? cronZone ?? environmentVariable("TZ"))?.trimmingPrefix(":") else {
-            // A machine without the file is in UTC.
+            // If /etc/localtime is missing, the zone is UTC.
             name = "of this machine"
             _ = load("/etc/localtime")
             return
@@ -27,7 +30,8 @@ package struct TimeZoneRules: Sendable {
         name = zone.isEmpty ? "UTC" : String(zone)
         let folder = environmentVariable("TZDIR") ?? "/usr/share/zoneinfo"
         if ["UTC", "Etc/UTC"].contains(name) || load(name.hasPrefix("/") ? name : "\(folder)/\(name)") { return }
-        // To POSIX, UTC+2 is west of Greenwich. Whoever passes that as an argument means the opposite.
+        // Reject an argument such as `UTC+2`. In POSIX it means two hours west of Greenwich, but a user who passes
+        // it means east.
         let isMisleading = given != nil && ["UTC", "GMT"].contains(zone.prefix(3))
         rule = isMisleading ? nil : TimeZoneRule(zone)
         guard rule != nil else {
@@ -38,13 +42,13 @@ package struct TimeZoneRules: Sendable {
         }
     }
 
-    /// How many seconds the zone is ahead of UTC, at a time in seconds since 1970.
+    /// Returns the zone's offset in seconds ahead of UTC, at a time in seconds since 1970.
     func offset(at time: Int64) -> Int64 {
         if let rule, time >= transitions.last?.time ?? .min { return rule.offset(at: time) }
         return transitions.last { $0.time <= time }?.offset ?? 0
     }
 
-    /// Returns false if there is no such file, or it is no zone.
+    /// Loads a zone file. Returns false if the file is missing or is not a valid zone file.
     private mutating func load(_ path: String) -> Bool {
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else { return false }
@@ -52,7 +56,8 @@ package struct TimeZoneRules: Sendable {
         var bytes = [UInt8](repeating: 0, count: Self.fileBytes)
         let count = unsafe read(descriptor, &bytes, Self.fileBytes)
         var rest = bytes.prefix(max(count, 0))
-        // The data is there twice, first with times of 32 bits. The last line is the rule.
+        // The file contains the transitions twice: with 32-bit times, and then with 64-bit times. The last line is
+        // the POSIX rule for later dates.
         guard Self.takeTransitions(from: &rest, timeBytes: 4) != nil,
             let transitions = Self.takeTransitions(from: &rest, timeBytes: 8)
         else { return false }
@@ -61,7 +66,7 @@ package struct TimeZoneRules: Sendable {
         return true
     }
 
-    /// Reads a header and its data block; nil if they are malformed.
+    /// Consumes a TZif header and its data block, and returns the transitions; nil if the data is malformed.
     private static func takeTransitions(from bytes: inout ArraySlice<UInt8>, timeBytes: Int) -> [(
         time: Int64, offset: Int64
     )]? {
@@ -84,7 +89,7 @@ package struct TimeZoneRules: Sendable {
 extension ArraySlice<UInt8> {
     fileprivate var bigEndian: Int64 { reduce(0) { $0 << 8 | Int64($1) } }
 
-    /// Removes and returns up to this many bytes.
+    /// Removes and returns up to `count` bytes from the front.
     fileprivate mutating func take(_ count: Int) -> Self {
         defer { self = dropFirst(count) }
         return prefix(count)

@@ -1,16 +1,18 @@
 internal import RedlockJobs
 internal import RedlockPlatform
 
-/// The due times of a ``Schedule``, with its time zone loaded. Times are in milliseconds, and instants count from 1970.
+/// The due times of a ``Schedule``, with its time zone loaded. Durations are in milliseconds, and points in time are in
+/// milliseconds since 1970.
 package enum Timetable: Sendable {
     case every(Int64, offset: Int64)
     case cron(CronSchedule, TimeZoneRules)
 
     private static let periods = Duration.seconds(1) ... .seconds(366 * 86_400)
-    /// A time in 2027, around which a valid expression has due times. It is fixed, so that validity does not depend on the clock.
+    /// An arbitrary time in 2027, used to check that a cron expression is ever due. The time is fixed, so that the
+    /// check does not depend on the clock.
     private static let sampleTime: Int64 = 1_800_000_000_000
 
-    /// - Throws: ``RedlockError`` with the code `invalidArgument`, here and below.
+    /// - Throws: ``RedlockError`` with the code `invalidArgument`, like all throwing functions of this type.
     init(every period: Duration, offset: Duration) throws(RedlockError) {
         guard Self.periods.contains(period) else {
             throw RedlockError(.invalidArgument, "the period is \(period); it must be from 1 second to 366 days")
@@ -40,7 +42,8 @@ package enum Timetable: Sendable {
         }
     }
 
-    /// Reads a duration as Go writes it: `90s`, `1.5h`, `1h30m`. Like Kubernetes, it rounds down to whole seconds, and to one at least.
+    /// Parses a duration in Go's format: `90s`, `1.5h`, `1h30m`. As in Kubernetes, the result is rounded down to whole
+    /// seconds, and is at least 1 s.
     private static func period(_ text: String) throws(RedlockError) -> Duration {
         let seconds: [Substring: Double] = [
             "h": 3_600, "m": 60, "s": 1, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9,
@@ -59,10 +62,12 @@ package enum Timetable: Sendable {
         return .seconds(Int(min(max(total, 1), Double(Int32.max))))
     }
 
-    /// The last run that has become due.
+    /// Returns the latest run that is due at or before `now`.
     func run(at now: Int64) throws(RedlockError) -> ScheduledRun { ScheduledRun(try times(at: now)) }
 
-    /// The run for which a scheduler has started this process, by a clock that may be a little ahead.
+    /// Returns the run that this process should perform if an external scheduler, such as cron, started it at `now`.
+    /// Usually that is the latest due run. Shortly before a due time, the function returns the upcoming run instead,
+    /// because the scheduler's clock may be slightly ahead.
     package func run(startedAt now: Int64) throws(RedlockError) -> ScheduledRun {
         let times = try times(at: now)
         return times.startsEarly(at: now) ? try run(at: times.next) : ScheduledRun(times)

@@ -4,23 +4,24 @@ package import RedlockRedis
 
 /// Deletes old fencing counters on one node, step by step, for `redlock admin forget-counters`.
 ///
-/// Each step is one script, which raises the node's low-water mark before it deletes anything. So the removal may stop after
-/// any step. It may be repeated, and run while locks are in use.
+/// Each step is one Lua script, which raises the node's low-water mark (the lower bound for new fencing tokens) before
+/// it deletes anything. So the removal may stop after any step, may be repeated, and may run while locks are in use.
 package struct CounterRemoval: Sendable {
-    /// The approximate number of keys in one step. It keeps the node busy for no longer than one or two milliseconds.
+    /// The approximate number of keys in one step. A step of this size keeps the node busy for at most 1 to 2 ms.
     package static let keysPerStep = 500
-    /// How long one step may take.
+    /// The timeout for one step.
     package static let stepTimeout = Nanoseconds.seconds(10)
 
-    /// The highest counter that is deleted, in microseconds since 1970.
+    /// Counters up to this value are deleted. Counters are timestamps, in microseconds since 1970.
     package var cutoff: Int64
-    /// The least distance between the cutoff and the node's own clock.
+    /// The minimum age of a counter that is deleted, by the node's own clock. The node limits ``cutoff`` to its current
+    /// time minus this age.
     package var age: Nanoseconds
-    /// One for each partition. Only counters of keys with their prefix are deleted.
+    /// The key space of each partition. Only counters of locks with the key space's prefix are deleted.
     package var keySpaces = [KeySpace()]
-    /// Whether the run changes nothing and only counts.
+    /// Whether this is a dry run, which counts the counters but changes nothing.
     package var isDry = false
-    /// The largest number of keys that are checked per second.
+    /// The maximum number of keys that are scanned per second.
     package var rate = 20_000
 
     package init(cutoff: Int64, age: Nanoseconds) {
@@ -30,27 +31,27 @@ package struct CounterRemoval: Sendable {
 
     /// The result of the removal on one node.
     package struct Report: Hashable, Sendable {
-        /// The node's low-water mark; in a dry run, the low-water mark that it would get.
+        /// The node's low-water mark after the removal. A dry run reports the value that a real run would set.
         package var lowWaterMark: Int64 = 0
         package var counters: Int64 = 0
         package var deleted: Int64 = 0
         /// The number of counters that are too large to be a timestamp. They are kept.
         package var implausible: Int64 = 0
-        /// The number of keys that end like the key of a fencing counter, but hold no number or cannot be read by the
-        /// user. They are kept.
+        /// The number of keys that have the suffix of a fencing counter, but hold no number or cannot be read by the
+        /// user. These keys are kept.
         package var others: Int64 = 0
-        /// The number of counters under the prefix that have another hash tag. They are kept.
+        /// The number of counters that start with the key prefix, but are kept because they have a different hash tag.
         package var otherTags: Int64 = 0
-        /// Why the removal stopped early; nil if all keys were checked.
+        /// The reason why the removal stopped early; nil if all keys were checked.
         package var failure: String?
 
         package init() {}
     }
 
-    /// Removes counters from one node. It blocks.
+    /// Removes counters from one node. Blocks the calling thread.
     ///
     /// - Parameters:
-    ///   - pause: Waits for this time; returns false to stop the removal.
+    ///   - pause: Sleeps between two steps for the given time. Returns false to stop the removal.
     ///   - progress: Called after each step.
     package func run(
         on address: NodeAddress, pause: (Nanoseconds) -> Bool, progress: (Report) -> Void
@@ -84,9 +85,10 @@ package struct CounterRemoval: Sendable {
 
     private var deadline: Int64 { BootClock.nanoseconds + Self.stepTimeout.count }
 
-    /// Whether the key is the counter of a lock with the prefix: see ``Command/counterKey(of:)``.
+    /// Whether `key` is a fencing counter (see ``Command/counterKey(of:)``) under the key prefix of `keys`.
     ///
-    /// A lock whose key has a hash tag that the prefix lacks may belong to a client with another low-water mark, so it does not count.
+    /// Returns false if the lock's key has a hash tag but the prefix has none. Such a lock may belong to a client that
+    /// uses a different low-water mark.
     private static func isCounter(_ key: [UInt8], of keys: KeySpace) -> Bool {
         let closingBrace = key.firstIndex(of: UInt8(ascii: "}"))
         let isInBraces =
@@ -99,11 +101,14 @@ package struct CounterRemoval: Sendable {
         _ page: [[UInt8]], of keys: KeySpace, connection: inout BlockingConnection, report: inout Report
     ) throws(ProbeFailure) {
         var cutoff = cutoff
-        // On a single server, a client without the prefix's hash tag can use the same keys, and it reads the common mark.
+        // A key prefix with a hash tag has its own low-water mark; prefixes without a tag share a common mark. On a
+        // single server, clients of both kinds can lock the same keys. So both marks must be raised before a counter is
+        // deleted. Raise the common mark here.
         if case let common = KeySpace().lowWaterMark, !keys.isOnCluster, keys.lowWaterMark != common {
             try runScript(on: [common], cutoff: cutoff, connection: &connection, report: &report)
             guard report.failure == nil else { return }
-            // The second script must delete no counter that is above the common mark.
+            // Lower the cutoff, so that the next script call deletes no counter that is above the common low-water
+            // mark.
             cutoff = min(cutoff, report.lowWaterMark)
         }
         let counters = page.filter { Self.isCounter($0, of: keys) }
@@ -112,7 +117,9 @@ package struct CounterRemoval: Sendable {
         try runScript(on: [keys.lowWaterMark] + counters, cutoff: cutoff, connection: &connection, report: &report)
     }
 
-    /// - Parameter names: A low-water mark, and the counters that it is to replace.
+    /// Runs the Lua script that raises a low-water mark and deletes old counters, and adds the result to `report`.
+    ///
+    /// - Parameter names: The key of the low-water mark, followed by the keys of the counters.
     private func runScript(
         on names: [[UInt8]], cutoff: Int64, connection: inout BlockingConnection, report: inout Report
     ) throws(ProbeFailure) {

@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// The result of an examination of a set of nodes, and what it means for the lock.
+/// The result of `redlock doctor`: the report on each node, the findings, and whether the nodes can make a quorum.
 package struct Diagnosis: Sendable {
     package enum Verdict: String, Hashable, Sendable {
         case fine
@@ -10,12 +10,13 @@ package struct Diagnosis: Sendable {
     }
 
     package var reports: [NodeReport]
-    /// The findings about nodes in the order of the list, then those about the set.
+    /// The findings about single nodes, in node order, followed by the findings about the nodes as a set.
     package var findings: [Finding]
-    /// The places of the nodes of each list: one list, or, while it changes, the old and the new one.
+    /// The node indices of each node list. There is one list, or the old and the new list while nodes are being
+    /// replaced.
     private let lists: [NodeSet]
     private let needed: Quorum
-    /// The nodes that vote. If several names lead to one server, only the first is here.
+    /// The addresses of the nodes that can vote. If several addresses lead to one server, only the first is included.
     package var voters: [String]
 
     /// - Parameter lists: See ``Quorum/init(nodes:lists:)``.
@@ -26,7 +27,8 @@ package struct Diagnosis: Sendable {
         needed = Quorum(nodes: reports.count, lists: self.lists)
         findings = reports.flatMap { NodeFindings.all($0, expected: expected) }
         if let own = SetFindings.ownClock(reports, majority: Rules.quorum(of: reports.count)) {
-            // Only this machine's clock is off, not the clocks of all nodes.
+            // Most nodes show the same offset, so this machine's clock is the wrong one. Drop the per-node clock
+            // warnings.
             findings.removeAll { $0.code == .clockOff }
             findings.append(own)
         }
@@ -35,13 +37,14 @@ package struct Diagnosis: Sendable {
             findings += SetFindings.recovering(reports.filter { !away.contains($0.node) }, expected: expected)
         }
         var counted: Set<String> = []
-        // A server that does not report its run_id counts as a server of its own.
+        // Give each server one vote. A node that reports no run_id is assumed to be a separate server.
         voters = reports.map { (node: $0.node, server: $0.server?.runID ?? $0.node) }
             .filter { !away.contains($0.node) && counted.insert($0.server).inserted }.map(\.node)
         findings += SetFindings.sameServer(reports)
         findings += SetFindings.shortQuarantine(expected)
         for (list, name) in zip(self.lists, lists.isEmpty ? [""] : [" of the old list", " of the new list"]) {
-            // Sentinels and clusters have their own spare servers.
+            // Do not warn about a missing spare node if the only node is a Sentinel set or a cluster. Such a node has
+            // its own spare servers.
             if list.count == 1, list.allSatisfy({ votingNodes.contains($0) && reports[$0].server?.topology != nil }) {
                 continue
             }
@@ -57,7 +60,7 @@ package struct Diagnosis: Sendable {
         reports.indices.reduce(into: NodeSet()) { if votes(reports[$1].node) { $0.insert($1) } }
     }
 
-    /// The least number of nodes that make a quorum.
+    /// The minimum number of nodes that make a quorum.
     package var quorum: Int { needed.least }
 
     package var verdict: Verdict {
@@ -70,12 +73,12 @@ package struct Diagnosis: Sendable {
     package func votes(_ node: String) -> Bool { voters.contains(node) }
     package var voting: Int { voters.count }
 
-    /// The number of nodes that may fail if all nodes are well.
+    /// The number of node failures that the set tolerates when all nodes are healthy.
     package var tolerates: Int { needed.spare(among: NodeSet(first: reports.count)) }
-    /// The number of nodes that may fail now.
+    /// The number of further node failures that the set tolerates in its current state.
     package var toleratesMore: Int { needed.spare(among: votingNodes) }
 
-    /// The verdict on the set in one line.
+    /// A one-line summary: the number of nodes, the quorum, and the number of failures tolerated.
     package var summary: String {
         let silent = reports.count - voting
         let set = lists.map { list in
@@ -85,7 +88,7 @@ package struct Diagnosis: Sendable {
             let few = voting == 0 ? "none can vote" : "only \(voting) can vote"
             return "\(set): \(few), so nobody can acquire a lock"
         }
-        // Its replicas decide what a single node tolerates.
+        // Report no fault tolerance for a single node, because that depends on the node's replicas.
         guard reports.count > 1 else { return set }
         let tolerates =
             "tolerates \(tolerates == 0 ? "no failure" : tolerates == 1 ? "1 failure" : "\(tolerates) failures")"

@@ -3,15 +3,15 @@ package import RedlockIO
 internal import RedlockPlatform
 package import RedlockRedis
 
-/// Examines all nodes at the same time, each on a thread of its own.
+/// Collects the report on each node for `redlock doctor`. All nodes are queried in parallel, each on its own thread.
 package final class Examination: Sendable {
     private typealias Outcome = Result<ServerReport, ProbeFailure>
 
-    /// The time beyond the deadline that late threads get.
+    /// The extra time to wait after the deadline for threads that have not finished.
     private static let slackMilliseconds: Int64 = 100
 
     private let addresses: [NodeAddress]
-    /// See ``Quorum/init(nodes:lists:)``.
+    /// The old and the new node list while nodes are being replaced; see ``Quorum/init(nodes:lists:)``.
     package let lists: [NodeSet]
     private let key: [UInt8]
     private let keySpaces: [KeySpace]
@@ -20,9 +20,9 @@ package final class Examination: Sendable {
 
     /// - Parameters:
     ///   - tls: The TLS files for all nodes.
-    ///   - key: A key that no client uses, for the trials of the permissions.
-    ///   - makeTransport: Makes the links to nodes, as a client does.
-    ///   - timeout: How long each node may take for all of its answers. All nodes are asked at the same time.
+    ///   - key: A key that no client uses, on which the permissions are tested.
+    ///   - makeTransport: Creates the same transport that a client would use.
+    ///   - timeout: The total time that each node has to answer all commands. The nodes are queried in parallel.
     package init(
         _ urls: [String], replacing old: [String]?, tls: TLSSettings = TLSSettings(), key: [UInt8],
         keySpaces: [KeySpace] = [KeySpace()],
@@ -37,7 +37,7 @@ package final class Examination: Sendable {
         self.makeTransport = makeTransport
     }
 
-    /// The system refuses this process a thread or a descriptor, so the nodes cannot be examined.
+    /// The nodes cannot be examined, because this process cannot create a thread or a file descriptor.
     package struct OutOfResources: Error, CustomStringConvertible {
         package let description: String
     }
@@ -73,7 +73,8 @@ package final class Examination: Sendable {
                 address.store == .redis
                 ? try Probe.ask(node: address, key: key, keySpaces: keySpaces, policy: policy, until: deadline)
                 : ServerReport(try Probe.ask(address, by: makeTransport, until: deadline), policy: policy)
-            // The members of a set of Sentinels or a cluster agree on their primary.
+            // Check whether the node's host names lead to several primaries. Skip the check for etcd, Sentinels and
+            // clusters, because their members agree on one primary.
             if address.store != .etcd, report.topology == nil {
                 report.primaries = Probe.primaries(of: address, by: makeTransport, until: deadline)
             }
@@ -104,7 +105,7 @@ package final class Examination: Sendable {
 }
 
 extension NodeAddress {
-    /// The host of the node, by its name. All names of this machine count as one.
+    /// The node's host name. Loopback addresses and Unix sockets all map to ``NodeReport/thisMachine``.
     fileprivate var host: String {
         guard case .tcp(let host, _) = endpoint, host != "localhost", host != "::1", !host.hasPrefix("127.") else {
             return NodeReport.thisMachine

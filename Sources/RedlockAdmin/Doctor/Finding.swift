@@ -1,46 +1,46 @@
 package import RedlockCore
 
-/// A fact about the nodes that an operator should know: what was seen, the risk, and what to change.
+/// One item of the doctor's output: an observation about the nodes, the risk, and the recommended change.
 package struct Finding: Hashable, Sendable {
     package enum Severity: String, Hashable, Sendable, CaseIterable {
-        /// The lock does not work as it should: a vote is missing, or may be wrong.
+        /// Locking is impaired now: a node's vote is missing, or may be wrong.
         case problem
-        /// A problem may follow.
+        /// A problem may follow, or some locks or features are already impaired.
         case warning
-        /// The node hides something that the lock depends on.
+        /// The check was not possible, because the node hides information that locking depends on.
         case unknown
-        /// Good to know, but no reason to act.
+        /// For information only; no action is needed.
         case note
     }
 
-    /// The code of a finding, for programs.
+    /// The machine-readable identifier of a finding.
     package enum Code: String, Hashable, Sendable, CaseIterable {
-        // The node cannot be asked.
+        // The node cannot be queried.
         case nameUnknown, refused, unreachable, timedOut, hung, turnedAway, signIn, database, connectionLost, notRedis
-        // TLS: why no secure connection comes about.
+        // The TLS connection cannot be established.
         case tlsName, tlsAuthority, tlsExpired, tlsClient, tlsPlain, tlsNeeded, tlsFailed
-        // What a TLS connection shows: a certificate that expires soon, and a port without TLS.
+        // TLS works, but a certificate expires soon, or the server also has a port without TLS.
         case tlsExpires, plainPort
-        // Its URL.
+        // Findings about the node's URL.
         case ignoredOptions
-        // What a node is.
+        // The node's role, topology, version and readiness.
         case replica, topology, noPrimary, noReplica, failoverTime, slowFailover, partlyDown, proxy, sentinel,
             hasReplicas, hiddenReplicas, severalPrimaries,
             oldVersion, loading,
             scriptRuns, notServing, unidentified
-        // The durability of its data.
+        // Data loss and durability.
         case inQuarantine, recovering, shortQuarantine, notDurable, forgetsRuns
-        // Its memory.
+        // Memory and eviction.
         case evicts, evictionUnknown, wouldEvict, evicted, memoryNearlyFull, refusesWrites
-        // Its speed and its clock.
+        // Latency, load and clock offset.
         case slow, slowForTimeout, busy, clockOff, clockUnclear
-        // The permissions of the lock's user.
+        // The ACL permissions of the user in the URL.
         case permissionsMissing, permissionsWanted, otherNames, noFencing
         // Warnings that a SQL or etcd node reports about itself.
         case storeRemark
-        // The access of other clients.
+        // Access by clients without a password.
         case passwordNotNeeded, noPassword
-        // The set of nodes.
+        // Findings about the nodes as a set.
         case noQuorum, noSpare, sameServer, sameHost, evenNumber, ownClockOff
     }
 
@@ -48,12 +48,12 @@ package struct Finding: Hashable, Sendable {
     package var code: Code
     /// The nodes that the finding is about; empty if it is about the set.
     package var nodes: [String]
-    /// What was seen, as a clause about one node.
+    /// The observation, as a clause such as "the server is a replica".
     package var seen: String
     package var risk: String
-    /// What to change.
+    /// The change that the operator should make.
     package var change: String
-    /// Whether the node's vote does not count because of this.
+    /// Whether this finding prevents the node from voting.
     package var costsVote: Bool
 
     package init(
@@ -70,28 +70,28 @@ package struct Finding: Hashable, Sendable {
     }
 }
 
-/// The settings of the lock's clients, which the findings depend on.
+/// The client settings and the thresholds against which the doctor checks the nodes.
 package struct Expectations: Sendable {
     package var policy = Policy(stores: [.redis])
     package var ttl = Settings.defaultTTL
-    /// How long a node had for all of its answers.
+    /// The total time that each node had to answer the doctor's commands.
     package var timeout = Nanoseconds.seconds(3)
-    /// The key that the permissions were tried on, for display.
+    /// The key on which the permissions were tested, for display.
     package var key = ""
-    /// Whether the clients' prefix was given. If so, the key starts with it.
+    /// Whether the operator specified the clients' key prefix. If so, ``key`` starts with that prefix.
     package var knowsPrefix = false
 
-    /// The largest offset of a wall clock that NTP keeps.
+    /// The maximum offset expected of an NTP-synchronized wall clock. The doctor warns about a larger offset.
     package static let clockOffset = Nanoseconds.milliseconds(100)
-    /// If the node timeout is at least this many round trips, the round trip is short enough.
+    /// A node is reported as slow if fewer than this many round trips fit into the node timeout.
     package static let roundTripsPerTimeout: Int64 = 5
-    /// Above this share of busy time, the event loop delays commands.
+    /// A server is reported as busy if its event loop works for more than this fraction of the time.
     package static let loopShare = 0.7
-    /// Above this share of its limit, memory is nearly full.
+    /// Memory is reported as nearly full once its usage reaches this fraction of `maxmemory`.
     package static let memoryShare = 0.9
-    /// If a certificate expires within this time, it is to be renewed.
+    /// The doctor warns about a certificate that expires within this time.
     package static let certificateLeft = Nanoseconds.seconds(30 * 86_400)
-    /// The oldest version with users that have permissions of their own.
+    /// The first Redis version with ACL users.
     package static let oldestRedis = [6, 0]
 
     package init() {}

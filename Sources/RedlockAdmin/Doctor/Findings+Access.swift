@@ -1,7 +1,7 @@
 import RedlockCore
 
 extension NodeFindings {
-    /// Whether clients other than the lock's own may take and delete locks.
+    /// Reports a server on which clients without a password can acquire and delete locks.
     package static func access(_ server: ServerReport, host: String?) -> [Finding] {
         let risk = "Any client that reaches its port can take and delete locks."
         switch server.access {
@@ -16,8 +16,8 @@ extension NodeFindings {
                 )
             ]
         case .noPassword:
-            // Whether other machines can connect cannot be seen from here. A server on this machine is often an
-            // experiment.
+            // Skip servers on this machine: they are often experiments, and the doctor cannot tell whether other
+            // machines can connect to them.
             guard host != NodeReport.thisMachine else { return [] }
             return [
                 Finding(

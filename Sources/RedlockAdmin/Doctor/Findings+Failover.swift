@@ -2,7 +2,7 @@ import RedlockCore
 import RedlockIO
 
 extension NodeFindings {
-    /// Whether clients can disagree about the node's primary.
+    /// Reports setups in which clients can disagree about which server is the node's primary.
     static func failovers(_ server: ServerReport) -> [Finding] {
         var findings: [Finding] = []
         if server.primaries.count > 1 {
@@ -29,7 +29,7 @@ extension NodeFindings {
         return findings
     }
 
-    /// Whether leases with the clients' TTL outlive the crash of a primary.
+    /// Estimates the failover time, and reports whether leases with the clients' TTL survive a crash of the primary.
     static func failover(of topology: TopologyReport, replicas: Int64? = nil, expected: Expectations) -> Finding {
         guard replicas != 0 else {
             return Finding(
@@ -43,7 +43,8 @@ extension NodeFindings {
                 risk: "A lock with the default TTL of 30 s survives a failover of about 20 s.",
                 change: "If a failover takes longer, raise the TTL to 1.5 times the failover time.")
         }
-        // A cluster pings a member after half of its timeout, and counts from there. The election takes a few seconds more.
+        // A cluster needs 1.5 times its node timeout to detect a crash. It pings a member after half the timeout, and
+        // then waits a full timeout for the reply. The election takes a few more seconds.
         let duration = topology.shards == nil ? detection + .seconds(5) : detection + detection / 2 + .seconds(3)
         let ttl = shortestTTL(surviving: duration)
         let seen = "a failover after a crash takes about \(duration.secondsText) (`\(setting)` is \(detection.text))"
@@ -61,7 +62,11 @@ extension NodeFindings {
                 + "Or lower `\(setting)`; for the default TTL, set it to 10000 (10 s).")
     }
 
-    /// The last renewal can be 5 s old, and a reconnect takes up to 2 s. The loss margin and the drift take 11 % of the TTL.
+    /// Returns the shortest TTL with which a lease survives the outage.
+    ///
+    /// The lease must last 7 s longer than the outage: its last renewal may be 5 s before the outage, and the reconnect
+    /// may take 2 s. A lease can use only 89 % of its TTL, because the loss margin and the clock drift allowance are
+    /// subtracted.
     private static func shortestTTL(surviving outage: Nanoseconds) -> Nanoseconds {
         (outage + .seconds(7)) / 89 * 100
     }

@@ -2,7 +2,8 @@ import RedlockCore
 import RedlockIO
 
 extension NodeFindings {
-    /// Whether a crash can lose writes. A job may then run again; with the quarantine off, a lock may also get two holders.
+    /// Reports a server that can lose writes in a crash. A job may then run again; with the quarantine off, a lock may
+    /// also get two holders.
     package static func persistence(_ server: ServerReport, expected: Expectations) -> [Finding] {
         guard server.mode != .sentinel, !server.persistence.isDurable, server.notReady == nil else {
             return []
@@ -30,9 +31,10 @@ extension NodeFindings {
         ]
     }
 
-    /// What clients conclude from the node's record, and what they cannot see.
+    /// Reports the quarantine that a new client would apply to this node. Also reports if clients cannot read the
+    /// server info that they need to detect data loss.
     package static func quarantine(_ server: ServerReport, expected: Expectations) -> [Finding] {
-        // For a server that cannot be a node of a lock, another finding gives the reason.
+        // Skip replicas and Sentinels: they cannot be nodes at all, and another finding reports that.
         guard expected.policy.quarantines, server.isReplica != true, server.mode != .sentinel else {
             return []
         }
@@ -47,7 +49,8 @@ extension NodeFindings {
         var findings: [Finding] = []
         if let quarantine = server.quarantine, quarantine.reason != .recovering {
             let left = server.quarantineLeft.secondsText
-            // Do not advise a lock on a new server: an address may be moved to it, which is safe only if it has granted none.
+            // For a new server, omit the advice to start the quarantine by taking a lock. The operator may be about to
+            // move a node's address to this server, which is safe only if the server has never granted a lock.
             let isNew = quarantine.reason == .dataLoss(.firstUse)
             findings.append(
                 Finding(
@@ -78,7 +81,8 @@ extension NodeFindings {
         return findings
     }
 
-    /// Managed services hide the limit, the policy or both, and most of them evict by default.
+    /// Reports an eviction policy that may delete locks. A policy that cannot be read is reported too: managed services
+    /// hide their memory settings, and most of them evict by default.
     private static func eviction(_ memory: ServerReport.Memory) -> Finding? {
         let risk = "Locks may be deleted while they are held, and other clients can then acquire them."
         let change =
@@ -105,7 +109,7 @@ extension NodeFindings {
         }
     }
 
-    /// Whether the server may evict locks, or run out of memory for them.
+    /// Reports a server that may evict locks or run out of memory.
     package static func memory(_ server: ServerReport) -> [Finding] {
         guard server.mode != .sentinel, server.notReady == nil else { return [] }
         let memory = server.memory
@@ -139,8 +143,8 @@ extension NodeFindings {
         return findings
     }
 
-    /// Whether the server accepts keys at all. For replicas and other kinds that refuse, their kind is reported
-    /// instead.
+    /// Reports a server that rejects writes. Replicas, Sentinels and servers that are not ready are skipped, because
+    /// other findings cover them.
     package static func writing(_ server: ServerReport) -> [Finding] {
         guard let refusal = server.refusal, server.mode != .sentinel,
             server.isReplica != true, server.notReady == nil

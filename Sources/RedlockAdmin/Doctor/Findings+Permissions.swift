@@ -1,9 +1,9 @@
 import RedlockCore
 
 extension NodeFindings {
-    /// The permissions on the node that the user of the URL lacks.
+    /// Reports the permissions that the URL's user lacks on the node.
     package static func permissions(_ server: ServerReport, expected: Expectations) -> [Finding] {
-        // A Sentinel lacks most commands. The finding about its kind covers that.
+        // Skip a Sentinel: it lacks most commands, and another finding already reports that the node is a Sentinel.
         guard server.mode != .sentinel else { return [] }
         var findings: [Finding] = []
         let missing = server.missingPermissions
@@ -34,7 +34,8 @@ extension NodeFindings {
         return findings
     }
 
-    /// Finds a node that grants plain locks, but refuses the further keys of a fenced lock. Other findings cover other errors.
+    /// Reports a node that grants plain locks, but rejects the additional keys of a fenced lock with CROSSSLOT or
+    /// NOPERM. Other findings cover other errors.
     static func fencing(_ server: ServerReport) -> [Finding] {
         guard let error = server.fencingError,
             !server.missingPermissions.contains(where: { $0.permission.need == .vote })
@@ -49,12 +50,12 @@ extension NodeFindings {
                 "The server shards its keys. Give all clients a key prefix with a hash tag: --key-prefix '{app}:'"
             return [finding(.warning, change: cure)]
         }
-        // An ACL may leave these keys out on purpose.
+        // NOPERM is only a note, because an ACL may exclude the fencing keys on purpose.
         let cure = "If you use these, grant access to the keys `~{PREFIX*` and `~*\(Command.lowWaterMarkKey)`."
         return error.hasPrefix("NOPERM") ? [finding(.note, change: cure)] : []
     }
 
-    /// The finding for permissions that the user has only for other keys or channels.
+    /// Reports commands that the user may run, but not on the tested key or channel.
     private static func otherNames(_ restricted: [Permission], expected: Expectations) -> Finding {
         guard restricted.contains(where: { $0.need == .vote }) else {
             let change =
@@ -87,7 +88,7 @@ extension NodeFindings {
             + "See docs/operations/checklist.md for the full ACL rule."
     }
 
-    /// The permissions, grouped by the loss that their absence causes.
+    /// Groups the permissions whose absence has the same consequence (``Permission/loss``).
     private static func grouped(_ permissions: [Permission]) -> [[Permission]] {
         var groups: [[Permission]] = []
         for permission in permissions {

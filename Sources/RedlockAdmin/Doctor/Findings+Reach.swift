@@ -5,7 +5,7 @@ import RedlockRedis
 extension NodeFindings {
     private static let noVote = "Its vote does not count."
 
-    /// The reason why a node cannot be asked.
+    /// Returns the finding for a node that could not be queried, with advice for the specific failure.
     package static func unreachable(_ failure: ProbeFailure, expected: Expectations) -> Finding {
         func finding(_ code: Finding.Code, _ seen: String, _ change: String, _ risk: String = noVote) -> Finding {
             Finding(.problem, code: code, seen: seen, risk: risk, change: change, costsVote: true)

@@ -2,7 +2,8 @@ import RedlockCore
 import RedlockRedis
 
 extension NodeFindings {
-    /// The kind of server. A lock needs a primary.
+    /// Reports a Sentinel or a replica, because locks need a primary. Also reports the failover risk of a primary that
+    /// has replicas.
     package static func role(_ server: ServerReport, expected: Expectations) -> [Finding] {
         switch server.mode {
         case .sentinel:
@@ -49,7 +50,7 @@ extension NodeFindings {
         ]
     }
 
-    /// The servers behind Sentinels or a cluster, and what a failover costs.
+    /// Reports the primaries behind a Sentinel set or a cluster, the effect of a failover, and any unreachable members.
     package static func topology(_ server: ServerReport, expected: Expectations) -> [Finding] {
         guard let topology = server.topology else { return [] }
         let entries = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
@@ -101,7 +102,7 @@ extension NodeFindings {
         ]
     }
 
-    /// Whether the server is ready.
+    /// Reports a server that cannot serve commands now, for example because it is loading its data.
     package static func readiness(_ server: ServerReport) -> [Finding] { server.notReady.map { [finding($0)] } ?? [] }
 }
 

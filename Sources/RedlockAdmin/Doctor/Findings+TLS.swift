@@ -2,7 +2,7 @@ import RedlockCore
 import RedlockRedis
 
 extension NodeFindings {
-    /// Whether a certificate of the server has expired, or will soon.
+    /// Reports a server certificate that has expired or expires soon.
     static func certificates(_ server: ServerReport) -> [Finding] {
         guard let (subject, left) = server.security?.firstToExpire, left < Expectations.certificateLeft else {
             return []
@@ -23,7 +23,7 @@ extension NodeFindings {
         ]
     }
 
-    /// Whether the server takes connections without TLS too.
+    /// Reports a TLS server that also accepts connections without TLS.
     static func plainPort(_ server: ServerReport) -> [Finding] {
         guard let port = server.security?.plainPort else { return [] }
         return [
@@ -34,7 +34,7 @@ extension NodeFindings {
         ]
     }
 
-    /// Why no secure connection came about.
+    /// Returns the finding for a failed TLS connection, with advice for the specific cause.
     static func tls(_ failure: TLSFailure) -> Finding {
         func finding(_ code: Finding.Code, _ change: String) -> Finding {
             Finding(

@@ -7,7 +7,7 @@ extension NodeFindings {
         let timeout = expected.policy.nodeTimeout
         let longestAttempt = min(expected.policy.lateReplyTimeout, expected.policy.longestAttempt)
         let change = "Use a node that is closer or less busy. On Redis, SLOWLOG GET shows slow commands."
-        // An attempt may need two round trips: one confirms the server, and one sets the key.
+        // An attempt may need two round trips: one for the primary check, and one to set the key.
         if trip.median * 2 >= longestAttempt {
             findings.append(
                 Finding(
@@ -41,8 +41,9 @@ extension NodeFindings {
         return findings
     }
 
-    /// Whether the wall clock is right. The lock depends on the rates of clocks, not on the time of day. But if a
-    /// clock is off, NTP does not keep it, or it will be set.
+    /// Reports a node whose wall clock differs from this machine's. The offset itself is harmless, because key expiry
+    /// depends only on the clock's rate. It is reported as a sign that NTP is not working, or that the clock will jump
+    /// later.
     package static func clock(_ server: ServerReport) -> [Finding] {
         guard let clock = server.clock else { return [] }
         let limit = Expectations.clockOffset

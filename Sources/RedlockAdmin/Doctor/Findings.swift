@@ -1,7 +1,7 @@
 import RedlockCore
 import RedlockIO
 
-/// The findings about one node. Each topic is a function of the report, and topics do not depend on each other.
+/// Derives the findings about one node from its report. Each topic has its own function, independent of the others.
 package enum NodeFindings {
     package static func all(_ report: NodeReport, expected: Expectations) -> [Finding] {
         var findings: [Finding]

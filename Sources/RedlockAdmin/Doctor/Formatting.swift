@@ -1,7 +1,7 @@
 package import RedlockCore
 
 extension Nanoseconds {
-    /// The duration as text: two significant digits, in a suitable unit.
+    /// The duration as short text in a suitable unit, rounded toward zero: `250 µs`, `1.25 ms`, `7.2 s`, `5 min`.
     package var text: String {
         let magnitude = abs(count)
         let sign = count < 0 ? "-" : ""
@@ -18,7 +18,7 @@ extension Nanoseconds {
         }
     }
 
-    /// Whole seconds, rounded up, so that a remaining time is never zero.
+    /// The duration as text in whole seconds. Rounds up, so that a remaining time is never shown as zero.
     package var secondsText: String { "\(secondsRoundedUp) s" }
 
     private static func hundredths(_ number: Int64) -> String {
@@ -31,7 +31,8 @@ extension Nanoseconds {
 }
 
 extension Double {
-    /// The share as a percentage. A server may report any value, so a number above a million per cent is cut off.
+    /// The fraction as a percentage. The result is capped at one million per cent, because a server may report any
+    /// value.
     package var percent: String {
         let limit = 1_000_000.0
         let figure = (self * 100).rounded()
@@ -40,7 +41,7 @@ extension Double {
 }
 
 extension Int64 {
-    /// A number of bytes as text.
+    /// The byte count as text in kB, MB or GB.
     package var bytes: String {
         switch self {
         case ..<10_485_760: "\(self / 1_024) kB"
@@ -51,7 +52,7 @@ extension Int64 {
 }
 
 extension [String] {
-    /// `a`, `a and b`, `a, b and c`.
+    /// The strings joined as an English list: `a`, `a and b`, `a, b and c`.
     package var enumeration: String {
         count < 2 ? joined() : dropLast().joined(separator: ", ") + " and " + last!
     }

@@ -1,29 +1,29 @@
 import RedlockRedis
 
-/// Goes through the keys of one server by `SCAN`.
+/// Iterates over the keys of one Redis server with `SCAN`.
 struct KeyScan {
     private let pattern: [UInt8]
     private let keysPerStep: Int
-    /// Nil at the end.
+    /// The cursor for the next `SCAN`; nil once the scan has finished or failed.
     private(set) var cursor: String? = "0"
 
     struct Failure: Error {
         let reason: String
     }
 
-    /// Finds the keys that begin and end with these bytes.
+    /// Creates a scan for the keys that have this prefix and this suffix.
     init(prefix: [UInt8], suffix: String = "", keysPerStep: Int) {
         let special = [UInt8]("\\*?[]^-".utf8)
         pattern = prefix.flatMap { special.contains($0) ? [UInt8(ascii: "\\"), $0] : [$0] } + "*\(suffix)".utf8
         self.keysPerStep = keysPerStep
     }
 
-    /// The next command. Its connection must expect keys.
+    /// The next `SCAN` command. Send it on a connection that was opened with `expecting: .keys`.
     var question: [[UInt8]] {
         ["SCAN", cursor ?? "0", "MATCH"].words + [pattern] + ["COUNT", String(keysPerStep)].words
     }
 
-    /// Returns the keys in the reply to ``question``.
+    /// Parses the reply to ``question``, advances the cursor, and returns the keys.
     mutating func read(_ reply: Reply) -> Result<[[UInt8]], Failure> {
         cursor = nil
         guard case .list(let parts) = reply, parts.count == 2, case .text(let next) = parts[0],

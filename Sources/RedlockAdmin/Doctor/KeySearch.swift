@@ -11,12 +11,13 @@ internal import RedlockEtcd
 internal import RedlockSQL
 #endif
 
-/// Finds the names of locks on all nodes at the same time. It changes nothing.
+/// Lists resource names by scanning the keys of all nodes in parallel. The search is read-only.
 package struct KeySearch: Sendable {
-    /// The approximate number of keys that a node reads in one step. It keeps the node busy for about a millisecond.
+    /// The approximate number of keys in one `SCAN` step. A step of this size keeps the node busy for about 1 ms.
     private static let keysPerStep = 1_000
 
-    /// The last byte that is read of a value. A lock is recognised by its beginning, and other values may have megabytes.
+    /// The offset of the last byte that `GETRANGE` reads. The start of a value is enough to recognize a lock, and other
+    /// values may be megabytes long.
     private static let lastByte = OwnerID.digits
 
     private let keySpaces: [KeySpace]
@@ -27,22 +28,22 @@ package struct KeySearch: Sendable {
     private let timeLimit: Nanoseconds
     package var selection = Selection.locks
 
-    /// Which keys are returned. The others do not use up the limit.
+    /// The kinds of keys to return. Excluded keys do not count toward the limit.
     package enum Selection: Sendable {
-        /// All keys that may be locks, also of other libraries.
+        /// All keys that may be locks, including the locks of other libraries.
         case locks
-        /// Those, fencing counters, and all records of jobs.
+        /// All keys that may be locks, plus fencing counters and all job records.
         case locksAndState
         /// The locks of this library, and the current record of each job.
         case ownLocksAndJobs
     }
 
     /// - Parameters:
-    ///   - keySpaces: One for each partition.
-    ///   - prefix: How the names begin.
-    ///   - limit: The most names to return.
-    ///   - stepTimeout: How long a node may take to answer.
-    ///   - timeLimit: How long the whole search may take.
+    ///   - keySpaces: The key space of each partition.
+    ///   - prefix: The prefix of the resource names to find.
+    ///   - limit: The maximum number of names to return.
+    ///   - stepTimeout: The timeout for each reply from a node.
+    ///   - timeLimit: The timeout for the whole search.
     package init(_ keySpaces: [KeySpace], prefix: [UInt8], limit: Int, stepTimeout: Nanoseconds, timeLimit: Nanoseconds)
     {
         self.keySpaces = keySpaces
@@ -54,13 +55,13 @@ package struct KeySearch: Sendable {
     }
 
     package struct Report: Sendable {
-        /// Sorted, each name once.
+        /// The resource names found, sorted and without duplicates.
         package var names: [[UInt8]] = []
-        /// Whether there are more names than the limit.
+        /// Whether ``names`` was truncated to the limit.
         package var isCut = false
-        /// The nodes whose keys were all read.
+        /// The nodes that were scanned completely.
         package var searched = NodeSet()
-        /// A line for each of the other nodes, with the reason.
+        /// One error message for each node that was not scanned completely.
         package var failures: [String] = []
     }
 
@@ -74,7 +75,7 @@ package struct KeySearch: Sendable {
         let deadline = BootClock.nanoseconds + timeLimit.count
         let (results, finished) = AsyncStream<(Int, NodeResult)>.makeStream()
         for (node, address) in addresses.enumerated() {
-            // A search of a SQL server dials twice.
+            // Extend the deadline by two dial timeouts, because the search of a SQL server connects twice.
             let end = deadline + 2 * address.store.capabilities.shortestDialTimeout.count
             try startThread { finished.yield((node, search(address, until: end))) }
         }
@@ -88,7 +89,8 @@ package struct KeySearch: Sendable {
                 report.searched.insert(node)
             }
         }
-        // Names that only one node has are cut first, so that no node can hide the locks of the others.
+        // When truncating, first drop the names that only one node reported, so that a node with many keys cannot crowd
+        // out the locks on the other nodes.
         let names = Self.sorted(counts.keys)
         report.names = Self.sorted((names.filter { counts[$0] != 1 } + names.filter { counts[$0] == 1 }).prefix(limit))
         report.isCut = names.count > limit
@@ -144,7 +146,8 @@ package struct KeySearch: Sendable {
                     }
                 }
                 if scan.cursor != nil { result.failure = timedOut }
-                // A key that does not exist is redirected while its slot is being moved.
+                // Check whether the hash slot is being moved to another shard, by reading a key that does not exist.
+                // During a move, the cluster answers such a read with a redirection.
                 let absent = ["GET"].words + [location.keys.marker + ":absent".utf8]
                 if location.keys.isOnCluster, try Probe.ask([absent], connection: &connection)[0].showsCluster {
                     result.failure = "the hash slot is being moved"
@@ -158,7 +161,8 @@ package struct KeySearch: Sendable {
         return result
     }
 
-    /// Drops the application's own keys from a page, if the selection leaves them out. A key that cannot be read stays.
+    /// Removes the application's own keys from a `SCAN` page if the selection is `ownLocksAndJobs`. Unreadable keys are
+    /// kept.
     private func withoutForeign(_ keys: [[UInt8]], on connection: inout BlockingConnection) throws(ProbeFailure)
         -> [[UInt8]]
     {
@@ -180,7 +184,8 @@ package struct KeySearch: Sendable {
         for key in keys where isSelected(key, after: tag) {
             result.names.insert([UInt8](key.dropFirst(tag.count + keyPrefix.count)))
         }
-        // All nodes keep the same first names, in whichever order they are found. One more shows the cut.
+        // Limit memory use by dropping names. Keep the first names in sort order, so that the same names are kept for
+        // every node, whatever its scan order. Keep one name more than `limit`, to show that the result is truncated.
         if result.names.count > 2 * limit { result.names = Set(Self.sorted(result.names).prefix(limit + 1)) }
     }
 

@@ -2,17 +2,18 @@ package import RedlockCore
 package import RedlockIO
 package import RedlockRedis
 
-/// The server that has the keys of one partition of a Redis node.
+/// The server that stores the keys of one partition of a Redis node.
 package struct Location: Sendable {
     package let server: NodeAddress
     package let keys: KeySpace
-    /// Nil for a single server.
+    /// The primary, and the Sentinel or cluster member that named it; nil if the node is a single server.
     package let servers: Servers?
 
-    /// Finds each partition as a client does. Only a cluster has more than one location. It blocks.
+    /// Finds the server of each partition, as a client does. Only a cluster has more than one location. Blocks the
+    /// calling thread.
     ///
     /// - Parameter deadline: A time on ``BootClock``.
-    /// - Returns: At least one location, and the numbers of the partitions that have none.
+    /// - Returns: At least one location, and the indices of the partitions whose server was not found.
     static func all(of node: NodeAddress, keySpaces: [KeySpace], until deadline: Int64) throws(ProbeFailure)
         -> (found: [Location], missing: [Int])
     {
@@ -20,7 +21,7 @@ package struct Location: Sendable {
         var missing: [Int] = []
         var failure: ProbeFailure?
         for keys in keySpaces where found.first?.keys.isOnCluster != false {
-            // A shard that hangs must leave time for the others.
+            // Give each partition only half of the remaining time, so that a hung shard leaves time for the others.
             let end = keySpaces.count == 1 ? deadline : (BootClock.nanoseconds + deadline) / 2
             do {
                 found.append(try Location(of: node, keys: keys, until: end))
@@ -62,20 +63,21 @@ package struct Location: Sendable {
 
 /// The servers behind a node that is a set of Sentinels or a cluster.
 package struct TopologyReport: Sendable {
-    /// Each partition's primary, and the hash tag that the client puts before its keys.
+    /// Each partition's primary, and the hash tag that the client prepends to that partition's keys.
     package var primaries: [(server: String, tag: String)] = []
-    /// Nil for Sentinels.
+    /// The number of shards in the cluster; nil for Sentinels.
     package var shards: Int?
-    /// How long the primary must be silent before a failover begins; nil if the user may not ask.
+    /// The time for which the primary must be unresponsive before a failover begins; nil if the user may not read the
+    /// setting.
     package var detectionTime: Nanoseconds?
-    /// The partitions without a primary that answers.
+    /// The indices of the partitions that have no reachable primary.
     package var missing: [Int] = []
-    /// How many of the URL's Sentinels the others cannot reach.
+    /// The number of Sentinels in the URL that the other Sentinels cannot reach.
     package var silentSentinels = 0
 
     package init() {}
 
-    /// Nil for a single server. It blocks.
+    /// Queries a Sentinel or a cluster member, blocking the calling thread. Returns nil if the node is a single server.
     init?(of node: NodeAddress, locations: [Location], until deadline: Int64) {
         guard let servers = locations[0].servers else { return nil }
         primaries = locations.map { ($0.server.description, String(decoding: $0.keys.tag, as: UTF8.self)) }
@@ -87,7 +89,7 @@ package struct TopologyReport: Sendable {
             questions = [["SENTINEL", "MASTER", name], ["SENTINEL", "CKQUORUM", name]]
         }
         guard var connection = try? Probe.connect(servers.informant, until: deadline, expecting: .keys) else { return }
-        // A Sentinel may need no password.
+        // Ignore an authentication error, because a Sentinel may need no password.
         try? Probe.signIn(servers.informant, connection: &connection)
         guard let replies = try? Probe.ask(questions.map(\.words), connection: &connection),
             case .list(let words) = replies[0]

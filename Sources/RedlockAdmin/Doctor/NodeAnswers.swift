@@ -1,40 +1,40 @@
 package import RedlockCore
 package import RedlockRedis
 
-/// The reason why a node could not be asked.
+/// The reason why a node could not be queried.
 package enum ProbeFailure: Error, Hashable, Sendable {
     case connection(BlockingConnection.Failure)
-    /// The name lookup was still running when the time was over.
+    /// The host name lookup did not finish before the deadline.
     case lookUpTimedOut
-    /// The node refused the credentials, with this answer.
+    /// Authentication failed, with this error from the server.
     case signIn(String)
     /// The database of the URL cannot be selected.
     case database(String)
-    /// The node accepts no connection from here, for this reason: protected mode, too many clients.
+    /// The server rejects the connection with this error, because of protected mode or too many clients.
     case turnedAway(String)
-    /// The node gives this client no locks. The reason also says what to do.
+    /// The node is reachable, but refuses to serve locks to this client. The message includes the remedy.
     case givesNoLocks(String)
-    /// The Sentinels or the members of a cluster lead to no server that gives this client locks, for this reason.
+    /// No usable primary was found through the Sentinels or the cluster members. The message gives the reason.
     case noPrimary(String)
-    /// It answers PING, and closes the connection at INFO.
+    /// The server answers PING but closes the connection on INFO, as proxies such as twemproxy do.
     case limitedProxy
-    /// The URL is for a plain connection, and the server speaks TLS.
+    /// The server requires TLS, but the URL does not enable TLS.
     case speaksTLS
 }
 
-/// The answers of a node, unchanged.
+/// The raw replies of a Redis node to the doctor's commands.
 package struct NodeAnswers: Sendable {
-    /// The commands that are sent in addition to those that every client sends.
+    /// The commands that the doctor sends in addition to a client's normal handshake.
     static let questions = [
         ["INFO", "cpu"], ["INFO", "stats"], ["INFO", "persistence"], ["CONFIG", "GET", "*appendfsync*"],
     ]
 
-    /// Sent on connections by TLS.
+    /// The command that reads the server's non-TLS port. Sent only on TLS connections.
     static let plainPortQuestion = ["CONFIG", "GET", "port"]
 
     /// One reading of the node's clock.
     package struct ClockSample: Hashable, Sendable {
-        /// This machine's wall clock when the question was sent, in microseconds.
+        /// This machine's wall clock time when the command was sent, in microseconds.
         package var sentAt: Int64
         package var roundTrip: Nanoseconds
         package var answer: Answer
@@ -46,25 +46,25 @@ package struct NodeAnswers: Sendable {
         }
     }
 
-    /// When the node's facts had arrived.
+    /// The time at which the server info was received.
     package var answeredAt: Instant
-    /// The answers to the questions of ``ServerInfoReader``.
+    /// The replies to the handshake commands of ``ServerInfoReader``.
     package var infoReplies: [Reply]
-    /// The answers to ``questions``.
+    /// The replies to ``questions``.
     package var info: [Reply]
-    /// The answers to the trials of ``Permission/all``.
+    /// The replies to the test commands of ``Permission/all``, in the same order.
     package var permissions: [Reply]
-    /// The answer to a script that declares the keys of a fenced lock, and changes nothing.
+    /// The reply to a Lua script that declares the keys of a fenced lock, but changes nothing.
     package var fencing: Reply?
     package var clock: [ClockSample]
-    /// Nil for a connection without TLS.
+    /// The TLS version, the cipher and the server's certificates; nil for a connection without TLS.
     package var tls: TLSPeer?
-    /// The answer to ``plainPortQuestion``; nil for a connection without TLS.
+    /// The reply to ``plainPortQuestion``; nil for a connection without TLS.
     package var plainPort: Reply?
     /// Whether the URL has a password.
     package var hasPassword: Bool
-    /// The answer to DEL of a key that does not exist, or to the PING before it, on a connection that has not signed
-    /// in. Nil if the URL has no password, or no answer came.
+    /// The reply that an unauthenticated client gets. If PING fails, this is PING's error; otherwise it is the reply to
+    /// a DEL of a nonexistent key. Nil if the URL has no password, or if no reply was received.
     package var stranger: Reply?
 
     package init(

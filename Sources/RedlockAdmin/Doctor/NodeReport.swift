@@ -2,17 +2,17 @@ package import RedlockCore
 package import RedlockIO
 package import RedlockRedis
 
-/// The report on one node.
+/// The doctor's result for one node: the server's report, or the reason why the node could not be queried.
 package struct NodeReport: Sendable {
     /// The address of the node, without secrets.
     package var node: String
-    /// The host that the node shares with other nodes; nil if it is unknown.
+    /// The node's host, used to find nodes that run on the same machine; nil if unknown.
     package var host: String?
     package var outcome: Result<ServerReport, ProbeFailure>
 
     package var ignoredOptions: [String] = []
 
-    /// The host for the loopback interface and for Unix sockets.
+    /// The value of ``host`` for loopback addresses and Unix sockets.
     package static let thisMachine = "this machine"
 
     package init(node: String, host: String?, outcome: Result<ServerReport, ProbeFailure>) {
@@ -24,8 +24,8 @@ package struct NodeReport: Sendable {
     package var server: ServerReport? { try? outcome.get() }
 }
 
-/// The facts that a server reported. Nil means that the server did not report a fact: its version is too old, or the
-/// user may not read it.
+/// The state and configuration that a server reported. A property is nil if the server did not report it, because the
+/// server is too old or the user lacks the permission.
 package struct ServerReport: Sendable {
     package struct Version: Hashable, Sendable {
         package var product = "Redis"
@@ -40,37 +40,38 @@ package struct ServerReport: Sendable {
 
     package struct Persistence: Hashable, Sendable {
         package var keepsLog: Bool?
-        /// `always`, `everysec` or `no`.
+        /// The `appendfsync` setting: `always`, `everysec` or `no`.
         package var fsync: String?
-        /// Whether the server syncs nothing while a child process of it writes.
+        /// Whether `no-appendfsync-on-rewrite` is on, so that the server skips fsync while one of its child processes
+        /// writes.
         package var pausesOnRewrite = false
         package var lastWriteFailed = false
 
-        /// Whether every write is on the disk before it is answered.
+        /// Whether every write is on disk before the server replies.
         package var isDurable: Bool { keepsLog == true && fsync == "always" && !pausesOnRewrite && !lastWriteFailed }
     }
 
     package struct Memory: Hashable, Sendable {
         package var used: Int64?
-        /// Zero means no limit.
+        /// The `maxmemory` setting, in bytes. Zero means no limit.
         package var limit: Int64?
         package var policy: String?
         package var evictedKeys: Int64?
     }
 
     package struct LoopUse: Hashable, Sendable {
-        /// The share of the time in which the event loop was busy.
+        /// The fraction of time for which the event loop was busy.
         package var share: Double
-        /// Whether the share covers only the last one or two seconds. Otherwise it covers the time since the start,
-        /// by the CPU time of the loop's thread.
+        /// Whether ``share`` covers only the last one or two seconds. Otherwise ``share`` is the average since startup,
+        /// computed from the CPU time of the loop's thread.
         package var isRecent: Bool
     }
 
     package enum Access: Hashable, Sendable {
         case withPassword
-        /// Any client may, although the URL has a password.
+        /// Any client can acquire and delete locks without a password, although the URL has one.
         case withoutPassword
-        /// Any client may; the URL has no password.
+        /// Any client can acquire and delete locks, and the URL has no password.
         case noPassword
     }
 
@@ -79,21 +80,23 @@ package struct ServerReport: Sendable {
         package var longest: Nanoseconds
     }
 
-    /// How far the node's wall clock is ahead of this machine's: `offset`, plus or minus `uncertainty`.
+    /// The amount by which the node's wall clock is ahead of this machine's: `offset`, plus or minus `uncertainty`.
     package struct ClockOffset: Hashable, Sendable {
         package var offset: Nanoseconds
         package var uncertainty: Nanoseconds
 
-        /// The lower bound of the absolute offset.
+        /// The smallest absolute offset that is possible, given the uncertainty.
         package var atLeast: Nanoseconds { max(Nanoseconds(abs(offset.count)) - uncertainty, .zero) }
     }
 
-    /// A connection by TLS, and what is known of the server's certificates.
+    /// The details of a TLS connection, including the server's certificates.
     package struct Security: Hashable, Sendable {
         package var peer: TLSPeer
-        /// How long each certificate of the chain remains valid by this machine's clock. Not above zero: it has expired.
+        /// The remaining validity of each certificate in the chain, by this machine's clock. Zero or negative if the
+        /// certificate has expired.
         package var timesLeft: [Nanoseconds]
-        /// Where the server takes plain connections too; nil if it does not, or does not say.
+        /// The port on which the server also accepts connections without TLS; nil if there is none, or if it is
+        /// unknown.
         package var plainPort: Int64?
 
         /// The certificate that expires first.
@@ -102,51 +105,57 @@ package struct ServerReport: Sendable {
         }
     }
 
-    /// What kind of server it is. For SQL and etcd, most facts below are unknown.
+    /// The kind of server. For SQL and etcd, most of the properties below are unknown.
     package var store = Store.redis
     package var version: Version?
     package var mode: Mode?
-    /// Nil for a single server.
+    /// The servers behind a Sentinel set or a cluster; nil for a single server.
     package var topology: TopologyReport?
     package var isReplica: Bool?
     package var replicas: Int64?
-    /// Whether it may have replicas that this user cannot see.
+    /// Whether the server may have replicas that this user cannot see.
     package var hidesReplicas = false
-    /// An address of each primary that the node's names lead to; empty if there is only one address.
+    /// The distinct primaries that the node's host names lead to, with one address for each. Empty if the host names
+    /// resolve to a single address.
     package var primaries: [String] = []
-    /// Whether it refuses writes while it has too few replicas.
+    /// Whether the server rejects writes while it has too few replicas (`min-replicas-to-write`).
     package var needsReplicas = false
-    /// The same for two names of one server, and for members of one cluster that share their keys.
+    /// The server's identity. Two nodes have the same ID if they are one server, or members of one cluster that share
+    /// their keys.
     package var runID: String?
     /// Warnings that a SQL or etcd node reports about itself.
     package var remarks: [ServerInfo.Remark] = []
     package var uptime: Nanoseconds?
-    /// Why the server is not ready; nil if it is ready.
+    /// The reason why the server cannot serve commands now; nil if the server is ready.
     package var notReady: ServerInfoReader.NotReady?
     package var persistence = Persistence()
     package var memory = Memory()
     package var loop: LoopUse?
     package var roundTrip = RoundTrip(median: .zero, longest: .zero)
     package var clock: ClockOffset?
-    /// The verdicts on the permissions, in the order of ``Permission/all``.
+    /// The result of each permission test, in the order of ``Permission/all``.
     package var permissions: [PermissionVerdict] = []
-    /// The error for a script with the keys of a fenced lock.
+    /// The error that the server returned for a Lua script with the keys of a fenced lock; nil if the script ran.
     package var fencingError: String?
-    /// Who may take and delete locks on the node.
+    /// Whether the node requires a password to acquire and delete locks; nil if unknown.
     package var access: Access?
-    /// The error for a command that sets a key, if it is not about a missing permission.
+    /// The error with which the server rejected a test `SET`, unless the cause was a missing permission.
     package var refusal: String?
-    /// The quarantine of a job that connected now, or else the recovery; nil after both.
+    /// The node's quarantine, as a job would see it if its client connected now. The value also covers the recovery
+    /// period that follows the quarantine, in which the node's grant counts only if all nodes grant. Nil once both
+    /// periods have ended.
     package var quarantine: Quarantine?
-    /// The permission without which clients refuse the node, unless their quarantine is off.
+    /// The missing permission that prevents clients from detecting server restarts; nil if there is none. Without the
+    /// permission, clients refuse to use the node, unless their quarantine is off.
     package var missingPermission: String?
-    /// Whether it has a record for its present incarnation. If not, a quarantine begins with the first client.
+    /// Whether the server has a valid, up-to-date ``DataLossMarker``. If not, a quarantine begins when the first client
+    /// connects. A marker becomes out of date when the server may have lost writes (see ``ServerInfo/incarnation``).
     package var hasMarker = false
     /// The remaining time of the quarantine.
     package var quarantineLeft = Nanoseconds.zero
-    /// Nil for a connection without TLS.
+    /// The details of the TLS connection; nil for a connection without TLS.
     package var security: Security?
-    /// What clients cannot see of this server, and why.
+    /// A message that names the parts of ``ServerInfo`` that the server hides from clients, and the reason.
     package var hidden: String?
 
     package init() {}

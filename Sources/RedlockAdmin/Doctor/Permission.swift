@@ -1,33 +1,33 @@
 import RedlockCore
 import RedlockRedis
 
-/// A permission that the lock's user needs on a node. docs/operations/checklist.md has the same list as a line of an ACL file; a
-/// test compares the two.
+/// An ACL permission that a lock client needs on a node. docs/operations/checklist.md has the same list as a line of an
+/// ACL file; a test compares the two.
 package struct Permission: Hashable, Sendable {
     package enum Need: Hashable, Sendable {
-        /// Without it, the node is useless for the lock.
+        /// Without the permission, the node cannot vote.
         case vote
-        /// Without it, the lock works with restrictions.
+        /// Without the permission, locks work with restrictions.
         case feature
-        /// Without it, every kind of lock works as well.
+        /// Every kind of lock also works without the permission.
         case optional
     }
 
-    /// The rule in an ACL.
+    /// The ACL rule that grants the permission, such as `+set`.
     package let rule: String
     package let need: Need
-    /// What the lock uses the permission for, to follow "may not".
+    /// The purpose of the permission, as a phrase that completes "this user is not allowed to …".
     package let use: String
     /// The consequence if the permission is missing.
     package let loss: String
-    /// A command that needs the permission and changes nothing, on a key that does not exist.
+    /// The command that tests the permission. The command changes nothing, provided that its key does not exist.
     let trial: [String]
 
-    /// Placeholders in a trial, for the key and for its channel.
+    /// Placeholders in ``trial``, which are replaced with the test key and with that key's channel.
     private static let key = "KEY"
     private static let channel = "CHANNEL"
 
-    /// All permissions except `+select`, which only a URL with a database needs. Signing in tries that one.
+    /// All permissions except `+select`. Only a URL with a database needs `+select`, and connecting already tests it.
     package static let all = [
         Permission(
             "+ping", need: .optional, use: "ping the node", loss: "Each connection adds an entry to ACL LOG.",
@@ -44,7 +44,7 @@ package struct Permission: Hashable, Sendable {
             loss:
                 "If the clock jumps and locks expire early, clients do not notice. Each client runs its own quarantine. Waiters can starve, and shared locks and semaphores fail.",
             trial: ["TIME"]),
-        // With XX, the command sets nothing.
+        // Because of XX, this test command does not create the key.
         Permission(
             "+set", need: .vote, use: "acquire", loss: failedVote, trial: ["SET", key, "doctor", "XX", "PX", "1"]),
         Permission("+get", need: .vote, use: "check a lock's owner", loss: failedVote, trial: ["GET", key]),
@@ -69,7 +69,7 @@ package struct Permission: Hashable, Sendable {
         Permission(
             "+publish", need: .feature, use: "notify a waiter", loss: unorderedWaiters,
             trial: ["PUBLISH", channel, "0"]),
-        // Subscribing must come last: between the next two commands, the server refuses other commands.
+        // These two tests must come last, because the server rejects other commands between SUBSCRIBE and UNSUBSCRIBE.
         Permission(
             "+subscribe", need: .feature, use: "subscribe to releases", loss: unorderedWaiters,
             trial: ["SUBSCRIBE", channel]),
@@ -95,7 +95,7 @@ package struct Permission: Hashable, Sendable {
         self.trial = trial
     }
 
-    /// The command that tries the permission on a key.
+    /// Returns the command that tests the permission on the given key.
     func trial(on key: [UInt8]) -> [[UInt8]] {
         trial.map { word in
             switch word {
@@ -107,29 +107,29 @@ package struct Permission: Hashable, Sendable {
     }
 }
 
-/// A node's verdict on a permission, from its trial.
+/// The result of testing one permission on a node.
 package enum PermissionVerdict: Hashable, Sendable {
     case granted
-    /// The user may not run the command, or the server does not have it.
+    /// The user may not run the command, or the server does not support the command.
     case missing(String)
     /// The user may run the command, but not on this key or channel.
     case otherNames(String)
 
-    /// How servers, proxies and managed services say that they lack a command.
+    /// Phrases in the errors with which servers, proxies and managed services reject an unsupported command.
     private static let refusals = [
         "err unknown", "unsupported", "not supported", "not available", "is not allowed", "is disabled",
     ]
 
-    /// Reads the answer to a trial. Any other error means that the permission is there, because the server checks the
-    /// permissions first.
+    /// Classifies the reply to a test command. An error other than NOPERM or "unsupported command" means that the
+    /// permission is granted, because the server checks permissions first.
     init(_ reply: Reply) {
         guard case .error(let text) = reply else {
             self = .granted
             return
         }
         if text.hasPrefix("NOPERM") {
-            // Redis 6 and 7.0: "… to access one of the keys used as arguments". Later: "No permissions to access a
-            // key".
+            // An error about a key or a channel contains "to access". Redis 6 and 7.0 reply "… to access one of the
+            // keys used as arguments", and later versions "No permissions to access a key".
             self = text.contains("to access") ? .otherNames(text) : .missing(text)
         } else {
             self = Self.refusals.contains(where: text.lowercased().contains) ? .missing(text) : .granted

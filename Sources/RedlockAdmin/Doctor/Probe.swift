@@ -3,16 +3,18 @@ import RedlockIO
 import RedlockPlatform
 import RedlockRedis
 
-/// Asks one node all questions. It blocks, and checks nothing.
+/// Sends the doctor's commands to one node and collects the replies, blocking the calling thread. ``NodeFindings``
+/// evaluates the results.
 enum Probe {
-    /// The number of clock readings. The one with the shortest round trip counts.
+    /// The number of clock readings. The offset is computed from the reading with the shortest round trip.
     static let clockSamples = 7
-    /// A slow server gets only the readings that begin within this time.
+    /// The time budget for clock readings. A slow server gets fewer than ``clockSamples`` readings.
     private static let samplingTime = Nanoseconds.seconds(1)
-    /// How long a server may take to show whether it speaks TLS, in nanoseconds.
+    /// The timeout for detecting whether a server uses TLS, in nanoseconds.
     private static let detectionLimit: Int64 = 1_000_000_000
 
-    /// Asks the primary of a node. Of several partitions, it returns the answers of one in quarantine, or else of the first.
+    /// Queries the primary of a Redis node. If the node has several partitions, all are queried but only one report is
+    /// returned: the first that shows a quarantine, or else the first partition's.
     static func ask(
         node: NodeAddress, key: [UInt8], keySpaces: [KeySpace], policy: Policy,
         until deadline: Int64
@@ -38,12 +40,13 @@ enum Probe {
     }
 
     /// - Parameters:
-    ///   - key: A key that no client uses, for the trials of the permissions.
-    ///   - deadline: A time on ``BootClock``. It limits everything except the name lookup.
+    ///   - key: A key that no client uses, on which the permissions are tested.
+    ///   - deadline: A time on ``BootClock``. Applies to everything except the host name lookup.
     private static func ask(
         _ address: NodeAddress, key: [UInt8], keys: KeySpace, until deadline: Int64
     ) throws(ProbeFailure) -> NodeAnswers {
-        // A plain Redis server never answers a TLS handshake. So keep some time to try a plain connection.
+        // Reserve some time to retry without TLS. A Redis server without TLS never answers a TLS handshake, so the
+        // first try would otherwise use all the time.
         let reserve = address.tls == nil ? 0 : min(detectionLimit, (deadline - BootClock.nanoseconds) / 5)
         do throws(ProbeFailure) {
             return try askAll(address, key: key, keys: keys, until: deadline - reserve)
@@ -56,7 +59,8 @@ enum Probe {
         }
     }
 
-    /// Whether a server of TLS may have ended a plain connection like this. Redis closes it; others send an alert first.
+    /// Whether the failure may mean that a TLS server rejected a plain connection. Redis just closes such a connection;
+    /// other servers send a TLS alert first.
     private static func isUnexpectedEnd(_ failure: ProbeFailure) -> Bool {
         switch failure {
         case .connection(.ended), .connection(.notRedis): true
@@ -104,8 +108,8 @@ enum Probe {
         return answers
     }
 
-    /// Returns the node's answer to a client that has not signed in. It tries DEL, because a user may exist only for
-    /// PING.
+    /// Returns the reply that an unauthenticated client gets. Tries DEL as well as PING, because the default user may
+    /// be allowed only to PING.
     private static func askAsStranger(_ address: NodeAddress, key: [UInt8], until deadline: Int64) -> Reply? {
         do throws(ProbeFailure) {
             var connection = try connect(address, until: deadline)
@@ -150,7 +154,7 @@ enum Probe {
     ) throws(ProbeFailure) {
         if let password = address.password, let words = address.signIn {
             if case .error(let text) = try ask([words], connection: &connection)[0] {
-                // Leave out the server's text, because it may quote the AUTH command.
+                // Omit the server's error text if it contains the password: a server may quote the AUTH command.
                 throw Reply.error(text).turnsAway
                     ? .turnedAway(text)
                     : .signIn(

@@ -1,14 +1,16 @@
 package import RedlockCore
 import RedlockRedis
 
-// Converts answers to values. The only verdict here is the one that every client makes: whether the node votes.
+// Parses a node's replies into a `ServerReport`. The only judgement made here is whether the node can vote, which is
+// decided exactly as in a client.
 
 extension ServerReport {
     /// - Parameter policy: The policy of the lock's clients.
     package init(_ answers: NodeAnswers, policy: Policy) {
         self.init()
         var info = InfoText("")
-        // The fourth reply is the record, which anybody may have written.
+        // Parse only the INFO replies. In particular, skip the fourth reply, the data-loss marker. Anybody may have
+        // written the marker, so its text must not be parsed as INFO fields.
         for case .text(let text) in answers.infoReplies.prefix(2)
             + answers.infoReplies.dropFirst(ServerInfoReader.probeReplies)
             + answers.info
@@ -34,7 +36,7 @@ extension ServerReport {
         mode = info.mode.flatMap { Mode(rawValue: String($0)) }
         isReplica = info["role"].map { $0 == "slave" || $0 == "replica" }
         replicas = info.number("connected_slaves")
-        // Some managed services give a made-up count, and no replication ID.
+        // Some managed services report a fake replica count. They can be recognized by the missing replication ID.
         hidesReplicas = replicas == nil || info["master_replid"] == nil && info["slave0"] == nil
         needsReplicas = info["min_slaves_good_slaves"] != nil
         runID = info["run_id"].map { InfoText.printable($0) }
@@ -43,7 +45,7 @@ extension ServerReport {
         }
     }
 
-    /// A hundred years.
+    /// The maximum plausible uptime: 100 years.
     private static let longestUptimeSeconds: Int64 = 3_153_600_000
 
     private mutating func readHandshake(_ answers: NodeAnswers, policy: Policy) {
@@ -55,7 +57,8 @@ extension ServerReport {
         }
     }
 
-    /// Decides what a client would decide that connected now.
+    /// Evaluates the server info in the same way as a newly connected client, and stores the resulting quarantine
+    /// state.
     mutating func check(_ serverInfo: ServerInfo, at now: Instant, policy: Policy) {
         quarantine = Quarantine.atFirstSight(of: serverInfo, at: now, policy: policy)
         if let quarantine { quarantineLeft = quarantine.until - now }
@@ -64,8 +67,10 @@ extension ServerReport {
         missingPermission = serverInfo.missingPermission
     }
 
-    /// Who may take and delete locks. Nil if that is unknown: the client without credentials got no answer, or this
-    /// user may delete nothing either.
+    /// Determines whether a password is needed to acquire and delete locks.
+    ///
+    /// Returns nil if the test without a password was inconclusive, because it got no reply or its connection was
+    /// rejected. Also returns nil if the URL's own user lacks the permission to delete keys.
     private static func access(_ answers: NodeAnswers) -> Access? {
         guard answers.hasPassword else {
             guard let reply = answers.trialReply(for: "+del") else { return nil }
@@ -74,8 +79,8 @@ extension ServerReport {
         switch answers.stranger {
         case nil: return nil
         case .error(let text)?:
-            // Other errors come after the check of the permissions. But a client that was turned away was not checked at
-            // all.
+            // If the server rejected the whole connection, the result is unknown. Otherwise, only NOAUTH and permission
+            // errors show that a password is needed. Other errors occur only after the permission check has passed.
             if Reply.error(text).turnsAway { return nil }
             let isLetIn = !text.hasPrefix("NOAUTH") && PermissionVerdict(.error(text)) == .granted
             return isLetIn ? .withoutPassword : .withPassword
@@ -92,14 +97,15 @@ extension ServerReport {
 }
 
 extension NodeAnswers {
-    /// The reply to the trial of the permission with this ACL rule.
+    /// Returns the reply to the test command of the permission with this ACL rule.
     fileprivate func trialReply(for rule: String) -> Reply? {
         zip(Permission.all, permissions).first(where: { $0.0.rule == rule })?.1
     }
 }
 
 extension ServerReport.Version {
-    /// Reads the version. Valkey also reports the version of Redis that it is compatible with.
+    /// Parses the version. Prefers `valkey_version`, because Valkey also reports the Redis version that it is
+    /// compatible with.
     init?(_ info: InfoText) {
         product = info["server_name"] == "valkey" || info["valkey_version"] != nil ? "Valkey" : "Redis"
         guard let text = info["valkey_version"] ?? info["redis_version"] else { return nil }
@@ -112,7 +118,8 @@ extension ServerReport.Version {
 }
 
 extension ServerReport.Security {
-    /// Two hundred years, in seconds. A certificate may name any year, and a duration holds 292 years.
+    /// The cap on a certificate's remaining time: 200 years, in seconds. A certificate may expire in any year, but
+    /// `Nanoseconds` overflows at 292 years.
     private static let longestTime: Int64 = 6_311_520_000
 
     init?(_ answers: NodeAnswers) {
@@ -145,11 +152,12 @@ extension ServerReport.Memory {
 }
 
 extension ServerReport.LoopUse {
-    /// Below this uptime, in seconds, most of the server's work was its start.
+    /// The minimum uptime, in seconds, for estimating the load from the CPU time. Before that, the CPU time mostly
+    /// reflects the server's startup.
     private static let shortestUptimeSeconds = 60.0
 
-    /// Reads the use of the loop. Since 7.2, the server measures its loop. Before that, only the CPU time of the
-    /// loop's thread is known.
+    /// Computes the load of the event loop. Redis 7.2 and later measure the loop directly. Older versions report only
+    /// the CPU time of the loop's thread.
     init?(_ info: InfoText) {
         if let cycles = info.number("instantaneous_eventloop_cycles_per_sec"),
             let microseconds = info.number("instantaneous_eventloop_duration_usec")
@@ -174,8 +182,8 @@ extension ServerReport.RoundTrip {
 }
 
 extension ServerReport.ClockOffset {
-    /// Computes the offset as NTP does. The node read its clock at some moment of the round trip, so the shortest
-    /// round trip is the most precise. Nil if the node does not report its time.
+    /// Computes the offset as NTP does. The node read its clock at some moment during the round trip, so the sample
+    /// with the shortest round trip is the most precise. Returns nil if the node does not report its time.
     init?(_ samples: [NodeAnswers.ClockSample]) {
         let readings = samples.compactMap { sample in
             if case .clock(let wall) = sample.answer { (wall: wall, sample: sample) } else { nil }

@@ -3,8 +3,8 @@ import RedlockIO
 
 /// The findings about the nodes as a set.
 enum SetFindings {
-    /// Finds nodes that are the same server. They count as one node, whatever their names. Two databases of one
-    /// server would both grant, and fail together.
+    /// Reports nodes that have different addresses but are the same server, such as two databases of one Redis. These
+    /// nodes fail together, so the doctor counts them as one vote.
     static func sameServer(_ reports: [NodeReport]) -> [Finding] {
         groups(reports) { $0.server?.runID }.map { runID, nodes in
             let isRedis = reports.contains { $0.server?.runID == runID && $0.server?.store == .redis }
@@ -18,7 +18,7 @@ enum SetFindings {
         }
     }
 
-    /// Finds nodes on a common host whose failure would cost the quorum.
+    /// Reports nodes that share a host, if the remaining nodes could not make a quorum without that host.
     static func sameHost(_ reports: [NodeReport], quorum: Quorum) -> [Finding] {
         func isNeeded(_ host: String) -> Bool {
             let others = reports.indices.filter { reports[$0].host != host }
@@ -43,7 +43,8 @@ enum SetFindings {
         ]
     }
 
-    /// The nodes whose grants do not count for jobs while another node has no vote.
+    /// Reports nodes that are in quarantine or in the recovery period that follows. Called only when another node
+    /// cannot vote. For a new job, a recovering node's grant counts only if all nodes grant, which is then impossible.
     static func recovering(_ reports: [NodeReport], expected: Expectations) -> [Finding] {
         reports.filter { $0.server?.quarantine != nil }.map { report in
             Finding(
@@ -55,7 +56,8 @@ enum SetFindings {
         }
     }
 
-    /// Finds a raised TTL that the quarantine of jobs does not outlast, because that quarantine is fixed or has reached its limit.
+    /// Warns if the TTL is above the default and the quarantine for jobs is too short for that TTL. This happens if the
+    /// quarantine has a fixed length or has reached its maximum.
     static func shortQuarantine(_ expected: Expectations) -> [Finding] {
         let quarantine = expected.policy.times.length(after: .lostData, for: .job.outlasting(expected.ttl))
         let needed = QuarantineTimes.needed(toOutlast: expected.ttl)
@@ -72,9 +74,10 @@ enum SetFindings {
         ]
     }
 
-    /// Whether there are enough votes, and spare ones.
+    /// Reports that too few nodes can vote for a quorum, or that there is no spare node.
     ///
-    /// - Parameter list: Which list it is, in words that follow "nodes"; empty if there is only one.
+    /// - Parameter list: Text that names the node list after the word "nodes", such as " of the old list"; empty if
+    ///   there is only one list.
     static func quorum(nodes: Int, voting: Int, quorum: Int, of list: String = "") -> [Finding] {
         if voting < quorum {
             return [
@@ -107,7 +110,7 @@ enum SetFindings {
         ]
     }
 
-    /// Finds an error of this machine's clock. It is wrong if most nodes agree that it is.
+    /// Reports that this machine's clock is wrong, if a majority of the nodes show the same offset from it.
     static func ownClock(_ reports: [NodeReport], majority: Int) -> Finding? {
         let offsets = reports.compactMap { $0.server?.clock }
         let off = offsets.filter { $0.atLeast > Expectations.clockOffset }
@@ -126,7 +129,7 @@ enum SetFindings {
             change: "Synchronize the clock with NTP.")
     }
 
-    /// Groups of several nodes that share a property, in the order of their list.
+    /// Groups the nodes by a key, in node order, and returns the groups that have more than one node.
     private static func groups(
         _ reports: [NodeReport], by key: (NodeReport) -> String?
     ) -> [(key: String, nodes: [String])] {

@@ -3,20 +3,20 @@ package import RedlockIO
 import RedlockPlatform
 internal import RedlockRedis
 
-/// Makes the links to the nodes of any store.
+/// Creates the transport for nodes of any store.
 package typealias TransportMaker = @Sendable ([NodeAddress], EventLoop) -> any Transport
 
-/// What a node says, over the same links as every client uses.
+/// A node's handshake and clock readings, collected through the same transport that clients use.
 struct StoreAnswers: Sendable {
     var store: Store
     var handshake: Handshake
-    /// When its handshake had arrived.
+    /// The time at which the handshake was received.
     var answeredAt: Instant
     var clock: [NodeAnswers.ClockSample]
 }
 
 extension Probe {
-    /// Asks a node of any store. It blocks, and checks nothing.
+    /// Connects to a node of any store, and collects its handshake and clock readings. Blocks the calling thread.
     static func ask(
         _ address: NodeAddress, by makeTransport: TransportMaker, until deadline: Int64
     ) throws(ProbeFailure) -> StoreAnswers {
@@ -50,7 +50,8 @@ extension Probe {
         return answers
     }
 
-    /// Asks each address of each host of a node. Returns one address for each server that accepts writes; none if there is only one address.
+    /// Resolves all host names of a node, and queries every address. Returns one address for each distinct server that
+    /// accepts writes, or an empty array if there is only one address.
     static func primaries(of address: NodeAddress, by makeTransport: TransportMaker, until deadline: Int64) -> [String]
     {
         let servers = address.members.flatMap { member -> [NodeAddress] in
@@ -61,17 +62,17 @@ extension Probe {
         guard servers.count > 1 else { return [] }
         var seen: Set<String> = []
         return servers.compactMap { server in
-            // An address that hangs must leave time for the others.
+            // Limit the time for each address, so that a hung server leaves time for the others.
             let end = min(BootClock.nanoseconds + addressLimit, (BootClock.nanoseconds + deadline) / 2)
             let name = try? ask(server, by: makeTransport, until: end).handshake.primary.get().name
             return name.flatMap { seen.insert($0).inserted ? server.endpoint.description : nil }
         }
     }
 
-    /// The longest wait for one of several addresses, in nanoseconds.
+    /// The timeout for each address of a node that has several, in nanoseconds.
     private static let addressLimit: Int64 = 3_000_000_000
 
-    /// Throws if the link has ended.
+    /// Throws if the event reports that the connection was closed.
     private static func check(_ event: ConnectionEvent) throws(ProbeFailure) {
         guard case .closed(let reason, let kind) = event else { return }
         switch kind {
