@@ -1,7 +1,7 @@
-/// The Base64 encoding of RFC 4648, in which the gateway of etcd takes and returns keys and values.
+/// The Base64 encoding of RFC 4648, which etcd's JSON gateway uses for keys and values.
 enum Base64 {
     private static let digits = [UInt8]("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
-    /// The value of each digit by its character; nil for all other bytes.
+    /// The value of each Base64 digit, indexed by ASCII code; nil for all other bytes.
     private static let values: [UInt32?] = digits.enumerated().reduce(into: Array(repeating: nil, count: 256)) {
         $0[Int($1.element)] = UInt32($1.offset)
     }
@@ -30,7 +30,7 @@ enum Base64 {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Nil if the text is not Base64 with its padding.
+    /// Decodes padded Base64. Returns nil if the text is invalid.
     static func decode(_ text: String) -> [UInt8]? {
         let text = Array(text.utf8)
         guard text.count % 4 == 0 else { return nil }

@@ -3,13 +3,13 @@ internal import RedlockIO
 internal import RedlockJSON
 internal import RedlockPlatform
 
-/// Requests that block, one after the other.
+/// An etcd client that sends one request at a time, and blocks until the response arrives.
 final class BlockingEtcdClient: @unchecked Sendable {
-    /// How long one request may take, in nanoseconds.
+    /// The timeout of one request, in nanoseconds.
     private static let timeout: Int64 = 10_000_000_000
 
     private let loop: EventLoop
-    /// Used on the event loop only.
+    /// The HTTP client, which must be used only on the event loop.
     private let client: HTTPClient
     private let search: EtcdSearch
     private var session: EtcdSession?
@@ -33,7 +33,7 @@ final class BlockingEtcdClient: @unchecked Sendable {
         }
     }
 
-    /// Finds a member. Returns its clock, in seconds since 1970.
+    /// Connects to a member of the cluster. Returns the member's clock, in seconds since 1970.
     func open() throws(EtcdFailure) -> Int64? {
         try answer {
             self.search.begin { result in

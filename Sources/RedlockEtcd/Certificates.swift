@@ -2,9 +2,10 @@
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// The contents of the files of ``TLSSettings``. libcurl would read the files on the event loop.
+/// The contents of the files that ``TLSSettings`` names. The files are loaded in advance, because libcurl would block
+/// the event loop to read them.
 struct Certificates: Sendable {
-    /// The largest file, in bytes. The authorities of a system take about 200 KiB.
+    /// The maximum size of a file, in bytes. A system's CA bundle is about 200 KiB.
     static let fileBytes = 1 << 20
 
     static let cache = TLSFileCache<Certificates, EtcdFailure> { settings, _ throws(EtcdFailure) in
@@ -28,7 +29,7 @@ struct Certificates: Sendable {
         guard (1...fileBytes).contains(bytes.count) else {
             throw EtcdFailure(text: "\(path.printable) must contain 1 to \(fileBytes) bytes")
         }
-        // A copy, so that the cache does not keep the unused capacity.
+        // Return a copy, so that the cache does not keep the buffer's unused capacity.
         return bytes.map { $0 }
     }
 }

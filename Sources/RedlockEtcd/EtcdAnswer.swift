@@ -2,24 +2,28 @@ internal import RedlockCore
 internal import RedlockJSON
 internal import RedlockPlatform
 
-/// Why a request to etcd was not carried out.
+/// The reason why a request to etcd failed.
 struct EtcdFailure: Error, Hashable, Sendable {
-    /// For people.
+    /// A human-readable error message.
     var text: String
     var kind = Outage.turnedAway
-    /// Nil unless etcd answered. Then nothing was done, and other requests may succeed.
+    /// The kind of error, set only if etcd rejected just this one request. Such a request changed nothing, and other
+    /// requests may still succeed.
     var errorKind: NodeError.Kind?
     var isLeaseMissing = false
-    /// The client's auth token has expired, or etcd has forgotten it.
+    /// Whether the client must authenticate again, for example because its auth token has expired or etcd no longer has
+    /// the token.
     var isSignedOut = false
-    /// The cluster does not check users yet.
+    /// Authentication is not enabled on the cluster yet.
     var hasNoUsers = false
 
     static let noHeader = EtcdFailure(text: "this is not an etcd JSON gateway: the response has no header")
 }
 
-/// Reads what the gateway answered to a request.
+/// Parses the responses of etcd's JSON gateway.
 enum EtcdAnswer {
+    /// Returns the response body as JSON, or the error that the response reports.
+    ///
     /// - Parameter status: The HTTP status.
     static func read(_ body: [UInt8], status: Int) -> Result<JSON, EtcdFailure> {
         guard let value = try? JSON(parsing: body), case .object = value else {
@@ -33,16 +37,18 @@ enum EtcdAnswer {
             let advice = status == 404 ? "; if it is etcd, start it with enable-grpc-gateway" : ""
             return .failure(EtcdFailure(text: "this is not an etcd JSON gateway: HTTP status \(status)\(advice)"))
         }
-        // A streamed response has sent its HTTP status already, so it reports errors in its body.
+        // A streamed response reports errors in its body, because the HTTP status has already been sent.
         if let error = value["error"], case .object = error {
             return .failure(failure(error, code: error.integer("grpc_code") ?? error.integer("code")))
         }
         return status == 200 ? .success(value) : .failure(failure(value, code: value.integer("code")))
     }
 
+    /// Classifies an error response.
+    ///
     /// - Parameter code: The gRPC status code.
     private static func failure(_ answer: JSON, code: Int64?) -> EtcdFailure {
-        // Versions before 3.6 repeat the message as `error`.
+        // etcd before 3.6 also has the message in the field `error`.
         guard case .string(let text)? = answer["message"] ?? answer["error"], let code else {
             return EtcdFailure(text: "etcd returned an error without a message")
         }
@@ -53,7 +59,7 @@ enum EtcdAnswer {
                 text: "etcd requires authentication; write etcd://user:password@host", kind: .denied, isSignedOut: true)
         case 3 where text.contains("authentication failed"):
             return EtcdFailure(text: "wrong user or password", kind: .denied)
-        // Somebody has changed users or roles since the client signed in.
+        // Users or roles have changed since the client authenticated.
         case 3 where text.contains("revision of auth store is old"):
             return EtcdFailure(text: words, isSignedOut: true)
         case 4, 14: return EtcdFailure(text: words, kind: .notReady)

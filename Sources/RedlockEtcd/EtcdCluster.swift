@@ -1,16 +1,19 @@
 internal import RedlockCore
 internal import RedlockJSON
 
-/// What a member says about its cluster.
+/// Derives warnings for `redlock doctor` from the status that an etcd member reports.
 enum EtcdCluster {
-    /// etcd's default for `--quota-backend-bytes`. Members before 3.6 do not report theirs.
+    /// etcd's default for `--quota-backend-bytes`. This value is assumed for members before 3.6, which do not report
+    /// their quota.
     static let defaultQuotaBytes: Int64 = 2 << 30
-    /// Revisions after which a cluster should have compacted its history once.
+    /// The number of revisions after which a cluster is expected to have compacted its history at least once.
     static let revisionsBeforeCompaction: Int64 = 10_000
 
+    /// Returns warnings about a full database or missing compaction.
+    ///
     /// - Parameters:
-    ///   - status: The answer to `/v3/maintenance/status`; null if the user may not ask for it.
-    ///   - hasAllHistory: Whether the cluster is known to have never compacted a long history.
+    ///   - status: The response to `/v3/maintenance/status`; null if the user lacks permission for that request.
+    ///   - hasAllHistory: Whether the cluster is known to have a long history that was never compacted.
     static func remarks(status: JSON, hasAllHistory: Bool) -> [ServerInfo.Remark] {
         let size = status.integer("dbSize") ?? 0
         let quota = status.integer("dbSizeQuota") ?? Self.defaultQuotaBytes

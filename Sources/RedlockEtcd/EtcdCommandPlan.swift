@@ -2,33 +2,36 @@ internal import RedlockCore
 internal import RedlockIO
 internal import RedlockJSON
 
-/// How etcd carries out one command: a transaction within that of many commands, and what its result means.
+/// The etcd transaction that implements one command, and the function that turns its result into a reply. The
+/// transactions of many commands are nested in one outer transaction.
 struct EtcdCommandPlan: Sendable {
     enum Outcome: Sendable {
         case answer(Answer)
-        /// The answer needs the time that is left of a lease.
+        /// The reply depends on the remaining TTL of this etcd lease, which needs a separate request.
         case ask(lease: Int64, @Sendable (_ seconds: Int64) -> Answer)
-        /// Nothing was done, and this is to be done instead.
+        /// The transaction changed nothing, and this other plan must run instead.
         case instead(EtcdCommandPlan)
     }
 
-    /// What the link knows when it sends a transaction.
+    /// The values that the connection supplies when it sends the transaction.
     struct Context {
-        /// The lease for ``seconds``.
+        /// The ID of the etcd lease to attach the key to. The lease was granted for the plan's TTL (``seconds``).
         var lease: Int64
-        /// The keys that were last changed up to this revision need not outlast the lease, unless their TTL is longer.
+        /// The etcd revision up to which `lease` is safe for renewals. A key that changed after this revision may have
+        /// to live longer than `lease`, so a renewal must not move that key to `lease`.
         var revision: Int64
     }
 
-    /// The resource. etcd refuses a transaction that may change a key twice.
+    /// The resource's key. Commands that write the same key are sent separately, because etcd rejects a transaction
+    /// that may change a key twice.
     var key: [UInt8] = []
-    /// The TTL in seconds of the lease that the transaction needs; nil if it needs none.
+    /// The TTL, in seconds, for which the transaction needs an etcd lease; nil if no etcd lease is needed.
     var seconds: Int64?
-    /// Makes the transaction; nil if there is nothing to ask.
+    /// Builds the transaction; nil if the command needs no request to etcd.
     var request: (@Sendable (Context) -> JSON)?
-    /// Reads the result of the transaction, and the server's clock in seconds since 1970.
+    /// Interprets the transaction's result. `date` is the server's clock, in seconds since 1970.
     var outcome: @Sendable (_ result: JSON, _ date: Int64) -> Outcome
-    /// Nil for the script of an ``Outcome/instead(_:)``.
+    /// The command that this plan implements; nil for a follow-up plan from ``Outcome/instead(_:)``.
     private(set) var command: Command?
 
     var isAcquire: Bool { command?.isAcquire == true }
@@ -36,10 +39,12 @@ struct EtcdCommandPlan: Sendable {
 }
 
 extension EtcdCommandPlan {
-    /// The remaining time that is reported for a key whose lease has expired. etcd deletes the key soon.
+    /// The remaining time that is reported for a key whose etcd lease has expired. etcd deletes such a key soon.
     private static let overdueTime = Nanoseconds.milliseconds(100)
 
-    /// - Parameter label: Names this client as the holder of the locks that it acquires.
+    /// Creates the plan for a command.
+    ///
+    /// - Parameter label: The holder name to store with the locks that this client acquires.
     init(_ command: Command, label: String = "") {
         self.init(of: command, label: label)
         self.command = command
@@ -50,7 +55,8 @@ extension EtcdCommandPlan {
             EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.marker)])
         }
         switch (command.operation, Capabilities.etcd.refusal(of: command)) {
-        // The request shows that the node answers.
+        // etcd cannot report its clock, so this command always fails with `refusal`. Make a round trip to etcd anyway,
+        // so that the reply proves that the node is responsive.
         case (.ask(.clock), let refusal?): self.init([], request: identity) { _ in refusal }
         case (_, let refusal?): self.init(answering: refusal)
         case (.verb(let verb), nil): self.init(verb, of: command, label: label)
@@ -71,7 +77,9 @@ extension EtcdCommandPlan {
             let request = EtcdRequest.transaction(
                 if: [isExpected], success: [EtcdRequest.put(storeKey, value: [UInt8](text.utf8))])
             self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
-            // A full etcd refuses leases, but not the writes in a nested transaction. So a trial write asks for a lease.
+            // A command that writes the same marker again is a test of whether the node accepts writes. This test must
+            // fail if etcd's database is full, but a full etcd still accepts writes in a nested transaction. So also
+            // request an etcd lease, which a full etcd rejects.
             if text == old { seconds = Capabilities.etcd.shortestTTL.secondsRoundedUp }
         case (.ask(.clock), nil):
             preconditionFailure("etcd has no wall clock")
@@ -134,7 +142,8 @@ extension EtcdCommandPlan {
 
     private static func seconds(_ milliseconds: Int64) -> Int64 { (milliseconds + 999) / 1_000 }
 
-    /// The value of a lock is the owner ID, a space and a label.
+    /// Returns the conditions that test whether a lock has this owner ID. They match a prefix, because a lock's value
+    /// is the owner ID, a space and a label.
     private static func isHeld(_ storeKey: [UInt8], by ownerID: OwnerID) -> [JSON] {
         let value = [UInt8](ownerID.description.utf8)
         return [
@@ -147,7 +156,7 @@ extension EtcdCommandPlan {
 // MARK: - Acquiring and extending
 
 extension EtcdCommandPlan {
-    /// Sets the key if it is free.
+    /// Creates a plan that sets the key if it is free.
     private init(acquiring key: [UInt8], value: [UInt8], seconds: Int64, acquisition: Verb.Acquisition) {
         let storeKey = EtcdKeys.lock(key)
         let raise = acquisition.proposedToken.map { [Self.raise(key, to: $0)] } ?? []
@@ -168,9 +177,11 @@ extension EtcdCommandPlan {
         }
     }
 
-    /// Raises the expiry of the key to this time from now if it holds the owner ID, and never lowers it.
+    /// Creates a plan that extends the key's expiry to `seconds` from now if the key has this owner ID.
     ///
-    /// A lease runs from its grant. So a request that arrives late must not replace the lease of a later one.
+    /// The plan extends the key by moving it to another etcd lease, which must never shorten the expiry. A delayed
+    /// request could do that: its etcd lease may be older, and expire earlier, than the lease that a newer request has
+    /// set. So the key is not moved if it has a longer TTL or has changed too recently. The plan retries instead.
     private init(extending key: [UInt8], ownerID: OwnerID, seconds: Int64) {
         let storeKey = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
@@ -207,7 +218,8 @@ extension EtcdCommandPlan {
         }
     }
 
-    /// Whether the present lease of a key has this TTL or a shorter one. Then a new lease ends later.
+    /// Returns the condition that the key's current etcd lease has a TTL of at most `seconds`. In that case, moving the
+    /// key to a new lease of `seconds` does not shorten its expiry.
     private static func isNotLonger(_ storeKey: [UInt8], than seconds: Int64) -> JSON {
         EtcdRequest.lease(of: storeKey, is: .less, lease: EtcdLease.firstID(seconds: seconds + 1))
     }
@@ -216,7 +228,7 @@ extension EtcdCommandPlan {
     {
         guard let pair else { return .answer(answer(overdueTime)) }
         guard pair.lease != 0 else { return .answer(answer(.forever)) }
-        // etcd says whole seconds, rounded down, and -1 for a lease that is over.
+        // etcd reports the remaining TTL in whole seconds, rounded down, and -1 for an expired lease.
         return .ask(lease: pair.lease) { seconds in
             answer(seconds < 0 ? overdueTime : .seconds(min(seconds, Int64(Int32.max)) + 1))
         }
@@ -224,14 +236,15 @@ extension EtcdCommandPlan {
 }
 
 extension EtcdPair {
-    /// The owner ID of the holder; nil for a key of another program.
+    /// The holder's owner ID; nil if another program wrote the key.
     fileprivate var ownerID: OwnerID? { if case .lock(let ownerID, _) = StoredValue(value) { ownerID } else { nil } }
 }
 
 // MARK: - Fencing tokens
 
 extension EtcdCommandPlan {
-    /// Digits of a stored fencing token: as many as the largest one has.
+    /// The number of digits in a stored fencing token. Tokens are zero-padded to the length of the largest possible
+    /// token.
     private static let digits = 19
 
     static func text(of token: Int64) -> [UInt8] {
@@ -239,16 +252,20 @@ extension EtcdCommandPlan {
         return [UInt8]((String(repeating: "0", count: digits - text.utf8.count) + text).utf8)
     }
 
-    /// Reads what ``text(of:)`` writes. Nil for any other form, because etcd would not compare that as the same number.
+    /// Parses a token in the format of ``text(of:)``. Returns nil for any other format, because etcd's bytewise
+    /// comparison would not match numeric order.
     static func token(of text: [UInt8]) -> Int64? {
         Int64(String(decoding: text, as: UTF8.self)).flatMap { Self.text(of: $0) == text ? $0 : nil }
     }
 
-    /// Stores the token if it is higher than the fencing counter, or than the low-water mark if there is none.
+    /// Returns a transaction that stores the token if it is higher than the key's fencing counter. If the key has no
+    /// counter, the token is compared with the low-water mark.
     private static func raise(_ key: [UInt8], to token: Int64) -> JSON {
         let storeKey = EtcdKeys.counter(key)
         let put = EtcdRequest.put(storeKey, value: text(of: token))
-        /// A comparison with a missing key is false, so that is asked first.
+        /// Writes the token if it is higher than the value of the key `bound`. If that key does not exist, runs
+        /// `missing` instead. This needs a separate test, because etcd evaluates every value comparison with a missing
+        /// key as false.
         func write(ifAbove bound: [UInt8], orMissing missing: JSON) -> JSON {
             let isLower = EtcdRequest.value(of: bound, is: .less, value: text(of: token))
             return EtcdRequest.nested(
@@ -262,7 +279,7 @@ extension EtcdCommandPlan {
         return write(ifAbove: storeKey, orMissing: write(ifAbove: EtcdKeys.lowWaterMark, orMissing: put))
     }
 
-    /// - Parameter response: The response to ``raise(_:to:)``.
+    /// Converts the response to a ``raise(_:to:)`` transaction into a reply.
     private static func answer(toRaise response: JSON) -> Answer {
         var response = response
         while let inner = response.transaction.responses.first { response = inner }
@@ -278,7 +295,8 @@ extension EtcdCommandPlan {
 extension EtcdCommandPlan {
     private init(writing value: VersionedValue, to key: [UInt8], seconds: Int64?) {
         let storeKey = EtcdKeys.value(key)
-        // A stored value with the same version has these digits and more, so it is greater too.
+        // Test whether the stored version is the same or higher. `.greater` also matches the same version, because a
+        // stored value has more bytes after the version's digits.
         let isUpToDate = EtcdRequest.value(of: storeKey, is: .greater, value: [UInt8](value.paddedVersion.utf8))
         self.init(key, seconds: seconds) { context in
             let put = EtcdRequest.put(storeKey, value: [UInt8](value.stored.utf8), lease: context.lease)
@@ -290,7 +308,8 @@ extension EtcdCommandPlan {
 
     private init(reading key: [UInt8], at storeKey: [UInt8]) {
         let ranges = [EtcdRequest.range(storeKey), EtcdRequest.range(EtcdKeys.counter(key))]
-        // With its key, it does not overtake a command before it that takes two transactions.
+        // Set `key`, so that the queue sends this read after the earlier writes to the same key. Otherwise the read
+        // could overtake a write that needs two transactions.
         self.init(key: key, request: { _ in EtcdRequest.transaction(success: ranges) }) { result, _ in
             let responses = result.responses
             guard responses.count == ranges.count else { return .answer(Self.tooFewResponses) }

@@ -3,26 +3,29 @@ internal import RedlockJSON
 package import RedlockIO
 package import RedlockCore
 
-/// Deletes old fencing counters of an etcd cluster. It blocks.
+/// Deletes old fencing counters from an etcd cluster, using blocking calls.
 package enum EtcdCounters {
     package struct Report: Hashable, Sendable {
-        /// The cluster's low-water mark; in a dry run, the low-water mark that it would get.
+        /// The cluster's low-water mark (the counter value for keys that have no counter). A dry run reports the value
+        /// that a real run would set.
         package var lowWaterMark: Int64 = 0
         package var counters = 0
         package var deleted = 0
-        /// Why it stopped early; nil if all counters were checked.
+        /// The error that stopped the run early; nil if all counters were checked.
         package var failure: String?
     }
 
-    /// Counters in one request; at most the operations of a transaction.
+    /// The number of counters per request. The number must not exceed etcd's limit on operations in a transaction.
     private static let page = EtcdQueue.commandsPerTransaction
 
-    /// Raises the low-water mark to the cutoff, and deletes the counters up to it. A counter that rises meanwhile stays.
+    /// Raises the low-water mark to the cutoff, and deletes the counters up to that value. A counter that is raised
+    /// concurrently is kept.
     ///
     /// - Parameters:
-    ///   - cutoff: In microseconds since 1970.
-    ///   - age: The least distance between the cutoff and the cluster's own clock.
-    ///   - prefix: Only counters of locks whose keys have this prefix.
+    ///   - cutoff: The highest counter to delete, as microseconds since 1970.
+    ///   - age: The minimum age of a deleted counter, by the cluster's clock. Newer counters are kept even if they are
+    ///     below `cutoff`.
+    ///   - prefix: The key prefix of the locks whose counters are deleted.
     ///   - progress: Called after each page.
     package static func forget(
         upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, prefix: [UInt8], isDry: Bool,
@@ -67,7 +70,7 @@ package enum EtcdCounters {
         return report
     }
 
-    /// Deletes the counters that have not changed. Returns how many.
+    /// Deletes the counters that have not changed since they were read. Returns the number deleted.
     private static func delete(_ pairs: [EtcdPair], client: BlockingEtcdClient) throws(EtcdFailure) -> Int {
         guard !pairs.isEmpty else { return 0 }
         let deletions = pairs.map { pair in

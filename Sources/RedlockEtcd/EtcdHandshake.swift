@@ -2,12 +2,12 @@ internal import RedlockCore
 internal import RedlockJSON
 
 extension ServerInfo {
-    /// What a cluster says in the answer to a transaction that has read ``EtcdKeys/record``.
+    /// Creates the server info from the response to a transaction that read ``EtcdKeys/marker``.
     ///
-    /// etcd has each write on the disks of a majority before it answers, so its members may restart, and locks are not lost. What
-    /// counts as a server here is therefore the cluster.
+    /// The whole cluster is treated as one server. etcd writes each change to disk on a majority of members before it
+    /// replies, so no locks are lost when members restart.
     ///
-    /// - Parameter date: The clock of the member, in seconds since 1970.
+    /// - Parameter date: The member's clock, in seconds since 1970.
     init(cluster id: String, read: JSON, date: Int64?) {
         let clock = date.flatMap { Answer.clock(microseconds: Int64(UInt32(clamping: $0)) * 1_000_000).wallClock }
         let marker = read.responses.first?.pair.map { String(decoding: $0.value, as: UTF8.self) }
@@ -18,7 +18,7 @@ extension ServerInfo {
 
 #if Etcd
 extension EtcdSession {
-    /// Asks what only the doctor wants to know. It leaves out what etcd does not show to this user.
+    /// Collects the warnings that only `redlock doctor` needs. Checks for which this user lacks permission are skipped.
     func askForRemarks(revision: Int64, _ done: @escaping ([ServerInfo.Remark]) -> Void) {
         ask("/v3/maintenance/status", request: .object([])) { [self] answer in
             let status = (try? answer.get().value) ?? .null

@@ -1,31 +1,34 @@
 internal import RedlockCore
 
-/// Where the library keeps what it stores. A user needs permission to read and write all keys that begin with ``prefix``.
+/// The layout of Redlock's keys in etcd. A user needs permission to read and write all keys that begin with ``prefix``.
 enum EtcdKeys {
     static let prefix = "redlock/"
 
-    /// The ``DataLossMarker``.
+    /// The key of the ``DataLossMarker``.
     static let marker = [UInt8]((prefix + "identity").utf8)
     static let locks = [UInt8]((prefix + "lock/").utf8)
 
-    /// Its value is `OWNER LABEL`, as ``StoredValue`` has it. It belongs to a lease.
+    /// Returns the etcd key of a lock. The value is `OWNER LABEL` (see ``StoredValue``), and the key is attached to an
+    /// etcd lease.
     static func lock(_ key: [UInt8]) -> [UInt8] { locks + key }
 
-    /// An empty key that belongs to the lease, so that only users with a permission for it can revoke that lease.
+    /// Returns the key that protects an etcd lease from other users. The key has an empty value. Once the key is
+    /// attached to the lease, only users with permission for the key can revoke the lease.
     static func anchor(of lease: Int64) -> [UInt8] { [UInt8]("\(prefix)lease/\(lease)".utf8) }
 
-    /// A ``VersionedValue``.
+    /// Returns the etcd key that stores a ``VersionedValue``.
     static func value(_ key: [UInt8]) -> [UInt8] { (prefix + "value/").utf8 + key }
 
-    /// Stands in for the fencing counter of a resource that has none, and has the same format.
+    /// The key of the low-water mark, which serves as the fencing counter of every resource that has no counter. The
+    /// format is that of a counter.
     static let lowWaterMark = [UInt8]((prefix + "low-water-mark").utf8)
     static let counters = [UInt8]((prefix + "number/").utf8)
 
-    /// The highest fencing token that was accepted, with leading zeros because etcd compares values as text. It belongs to no
-    /// lease.
+    /// Returns the etcd key of a fencing counter. The value is the highest accepted token, zero-padded because etcd
+    /// compares values as text. The key never expires.
     static func counter(_ key: [UInt8]) -> [UInt8] { counters + key }
 
-    /// The end of the range of all keys with this prefix.
+    /// Returns the exclusive end of the range of all keys with this prefix.
     static func end(of prefix: [UInt8]) -> [UInt8] {
         var end = prefix
         while end.last == .max { end.removeLast() }

@@ -1,20 +1,24 @@
-/// The leases that keys belong to. A key that is set or extended gets a lease that is at most ``sharing`` old, so that all keys of
-/// that time with the same TTL share one, and most commands need no request of their own for it.
+/// Constants and ID helpers for etcd leases, which make keys expire.
+///
+/// Keys with the same TTL share an etcd lease, so most commands need no separate request to grant a lease. A lease is
+/// shared for ``sharing`` seconds, and later commands get a new lease.
 enum EtcdLease {
-    /// How long keys are added to a lease, in seconds. The lease lasts that much longer than their TTL.
+    /// The period during which keys are attached to the same etcd lease, in seconds. The lease's TTL exceeds the keys'
+    /// TTL by this amount.
     static let sharing: Int64 = 1
-    /// The bits of a lease's ID below its TTL. They are random.
+    /// The number of random low bits in an etcd lease ID. The higher bits hold the TTL.
     private static let randomBits = 40
     private static let longestSeconds: Int64 = 1 << 22
 
-    /// An ID that says for how many seconds its keys are to live, so that a transaction can compare that.
+    /// Returns a random etcd lease ID that encodes the TTL of the lease's keys, so that a transaction can compare TTLs
+    /// by comparing IDs.
     static func makeID(seconds: Int64, using generator: inout some RandomNumberGenerator) -> Int64 {
         firstID(seconds: seconds) + Int64.random(in: 1..<1 << randomBits, using: &generator)
     }
 
-    /// Less than all IDs with this TTL, and more than all with a lower one.
+    /// Returns a bound that is below all etcd lease IDs with this TTL, and above all IDs with a shorter TTL.
     static func firstID(seconds: Int64) -> Int64 { min(seconds, longestSeconds) << randomBits }
 
-    /// The TTL that an ID of ``makeID(seconds:using:)`` says.
+    /// Returns the TTL that ``makeID(seconds:using:)`` encoded in an ID.
     static func seconds(of id: Int64) -> Int64 { id >> randomBits }
 }

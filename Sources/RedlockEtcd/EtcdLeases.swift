@@ -1,8 +1,8 @@
-/// The leases of one link, by the TTL of their keys in seconds. Times are in nanoseconds.
+/// The etcd leases of one connection, indexed by the TTL of their keys in seconds. All other times are in nanoseconds.
 struct EtcdLeases {
     private struct Lease {
         var context: EtcdCommandPlan.Context
-        /// It serves the commands that were given before this time.
+        /// The end of the sharing period: only commands that were queued before this time may use the etcd lease.
         let end: Int64
     }
 
@@ -15,19 +15,20 @@ struct EtcdLeases {
         self.revision = revision
     }
 
-    /// The number of grants that are under way.
+    /// The number of etcd lease grants in flight.
     var askedCount: Int { asked.count }
 
     func isAsked(_ seconds: Int64) -> Bool { asked[seconds] != nil }
 
-    /// The lease for a command that was given at this time; nil if there is none.
+    /// Returns the etcd lease for a command that was queued at `time`; nil if no granted lease is recent enough.
     ///
-    /// A key only has to last its TTL from then. So a lease does not become too old for a command that waits, however long its grant takes.
+    /// The lease must be recent at `time`, not now. That is safe, because a key's TTL counts from when the command was
+    /// queued. It also lets the command use its lease even if etcd was slow to grant the lease.
     func context(for seconds: Int64, givenAt time: Int64) -> EtcdCommandPlan.Context? {
         granted[seconds].flatMap { time < $0.end ? $0.context : nil }
     }
 
-    /// Returns the ID for a new lease.
+    /// Records a pending grant, and returns the ID to request for the new etcd lease.
     mutating func ask(_ seconds: Int64, at now: Int64) -> Int64 {
         var generator = SystemRandomNumberGenerator()
         let id = EtcdLease.makeID(seconds: seconds, using: &generator)
@@ -41,14 +42,17 @@ struct EtcdLeases {
         if let lease = asked.removeValue(forKey: seconds), isGranted { granted[seconds] = lease }
     }
 
-    /// Notes a revision of the cluster. A lease that has reached its end keeps its old one: later changes may come from later commands,
-    /// whose keys must last longer than it does.
+    /// Records the cluster's latest revision, and copies it to the etcd leases that are still in their sharing period
+    /// (see ``EtcdLease/sharing``).
+    ///
+    /// Older leases keep their old revision, because they may expire too early for a recently written key. The old
+    /// revision stops a renewal from moving such a key to them (see ``EtcdCommandPlan/Context/revision``).
     mutating func observe(revision: Int64, at now: Int64) {
         self.revision = max(self.revision, revision)
         for (seconds, lease) in granted where now < lease.end { granted[seconds]?.context.revision = self.revision }
         for (seconds, lease) in asked where now < lease.end { asked[seconds]?.context.revision = self.revision }
     }
 
-    /// Forgets the leases that serve no command from this time on.
+    /// Discards the etcd leases whose sharing period has ended by `time`.
     mutating func forget(endingBy time: Int64) { granted = granted.filter { time < $0.value.end } }
 }

@@ -3,14 +3,14 @@ internal import RedlockJSON
 internal import RedlockCore
 internal import RedlockIO
 
-/// The link for subscriptions to one etcd cluster: one watch for the end of all locks. It learns of releases and of locks that have
-/// expired.
+/// The subscription connection to one etcd cluster. A single watch for deletions of all lock keys reports both released
+/// and expired locks.
 final class EtcdListener {
     private let session: EtcdSession
     private let handler: (ConnectionEvent) -> Void
     private var isOpen = false
     private var keys: Set<[UInt8]> = []
-    /// Answers to subscriptions, which ``flush()`` delivers.
+    /// The confirmations of subscribe and unsubscribe calls, buffered until ``flush()``.
     private var answers: [Push] = []
 
     init(_ session: EtcdSession, handler: @escaping (ConnectionEvent) -> Void) {
@@ -56,7 +56,8 @@ final class EtcdListener {
         return .message(.free, key: Array(key))
     }
 
-    /// The watch is there already, so a subscription only says which events this client wants.
+    /// Subscribes to a key, or unsubscribes. No request is sent: the watch already covers all locks, and subscriptions
+    /// only filter its events.
     func take(_ isWanted: Bool, key: [UInt8]) {
         guard isOpen else { return }
         if isWanted { keys.insert(key) } else { keys.remove(key) }

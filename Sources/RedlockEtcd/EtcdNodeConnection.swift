@@ -4,10 +4,14 @@ internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// The link for commands to one etcd cluster. It makes the requests that its ``EtcdQueue`` asks for.
+/// The connection for commands to one etcd cluster. Sends the HTTP requests that its ``EtcdQueue`` produces.
 ///
-/// Requests may take new connections, so the link keeps a watch open: its end shows at once that the server has ended. And each
-/// answer must be of the same cluster, because a proxy may pass a new connection to another one.
+/// There is no single TCP connection: each request may use a new one. This has two consequences:
+///
+/// - No closed socket would reveal a server shutdown. So an etcd watch is kept open, and a shutdown ends that watch
+///   immediately.
+/// - A proxy may route a new TCP connection to another cluster. So the cluster ID is checked in the response to every
+///   transaction.
 final class EtcdNodeConnection {
     private enum Phase {
         case connecting
@@ -16,7 +20,7 @@ final class EtcdNodeConnection {
     }
 
     private let search: EtcdSearch
-    /// With the member that was found.
+    /// The ``EtcdSession`` for the cluster member that `search` selected.
     private(set) var session: EtcdSession?
     private let time: TimeSource
     private let handler: (ConnectionEvent) -> Void
@@ -24,7 +28,7 @@ final class EtcdNodeConnection {
     private var queue = EtcdQueue(voteTime: nil, revision: 0)
     /// Whether the queue has changed since the last ``flush()``.
     private var hasChanged = false
-    /// The ID of the cluster that was identified.
+    /// The cluster ID from the handshake.
     private var cluster: String?
 
     init(_ search: EtcdSearch, loop: EventLoop, handler: @escaping (ConnectionEvent) -> Void) {
@@ -54,7 +58,7 @@ final class EtcdNodeConnection {
 
     var hasWork: Bool { phase == .ready && (hasChanged || deadline.map { $0 <= time.nanoseconds } == true) }
 
-    /// When ``flush()`` must be called, in nanoseconds.
+    /// The time at which ``flush()`` must next be called, in nanoseconds.
     var deadline: Int64? { phase == .ready ? queue.deadline : nil }
 
     func flush() {
@@ -79,7 +83,10 @@ final class EtcdNodeConnection {
 // MARK: - Handshake
 
 extension EtcdNodeConnection {
-    /// - Parameter timeLimit: How long a request may take if there is another member to go to.
+    /// Selects a cluster member and performs the handshake.
+    ///
+    /// - Parameter timeLimit: The timeout of each HTTP request. If there is no other member to switch to, HTTP requests
+    ///   have no timeout.
     func open(timeLimit: Nanoseconds?, isReadOnlyClient: Bool) {
         if let failure = libcurlLibrary.failure { return end(EtcdFailure(text: failure)) }
         search.begin { [self] result in
@@ -120,7 +127,9 @@ extension EtcdNodeConnection {
 // MARK: - Requests
 
 extension EtcdNodeConnection {
-    /// - Parameter failed: Takes an error that does not end the link.
+    /// Sends a request, and then delivers the replies that are ready.
+    ///
+    /// - Parameter failed: Called for an error that affects only this request. Other errors close the connection.
     private func ask(
         _ path: String, request: JSON, answered: @escaping (JSON, _ date: Int64?) -> Void,
         failed: @escaping (NodeError.Kind, EtcdFailure) -> Void
@@ -143,7 +152,7 @@ extension EtcdNodeConnection {
             guard value.succeeded, value["header"]?.identifier("cluster_id") == cluster,
                 let revision = value["header"]?.integer("revision")
             else { return end(EtcdFailure(text: "the response came from a different cluster", kind: .unreachable)) }
-            // Only the outer transaction names its cluster.
+            // Copy the header into each nested result, because only the outer transaction reports the cluster ID.
             let results = value.responses.map(\.transaction).map {
                 JSON.record(["header": value["header"], "succeeded": $0["succeeded"], "responses": $0["responses"]])
             }
@@ -174,10 +183,11 @@ extension EtcdNodeConnection {
         }
     }
 
-    /// Protects a new lease from other users of the cluster.
+    /// Protects a new etcd lease from other users of the cluster, by attaching an empty key to the lease.
     ///
-    /// Any user may revoke a lease without keys, and create its ID again with another TTL. The rule: *a lock gets a lease only after etcd has
-    /// confirmed its TTL with a key of ours attached.* To ask afterwards would be too late for a renewal, which gives up the earlier lease.
+    /// Any user may revoke an etcd lease that has no keys, and create the same ID again with another TTL. The rule:
+    /// *first attach the empty key, then let etcd confirm the lease's TTL, and only then attach locks.* The TTL must be
+    /// checked first, because a renewal detaches the lock from its previous lease. A later check could not undo that.
     private func anchor(lease id: Int64, seconds: Int64, grantedTTL: Int64) {
         ask(
             "/v3/kv/txn",
@@ -203,7 +213,8 @@ extension EtcdNodeConnection {
         }
     }
 
-    /// Asks how much longer another client has its lock. Only waiting clients and reads of a key want to know.
+    /// Requests the remaining TTL of the etcd lease that a key is attached to. Only waiters and reads of a key need
+    /// this value.
     private func askTime(of lease: Int64) {
         ask("/v3/lease/timetolive", request: .record(["ID": .string(String(lease))])) { [self] value, _ in
             queue.endQuestion(about: lease, seconds: value.integer("TTL") ?? 0)

@@ -1,19 +1,24 @@
 internal import RedlockCore
 internal import RedlockJSON
 
-/// The commands of one link, from when they are given until they are answered. It decides which requests to make. Times are in nanoseconds.
+/// Holds the commands of one connection until they have a reply, and decides which requests to send to etcd. Times are
+/// in nanoseconds.
 ///
-/// One transaction is under way at a time, and has all commands that are ready. A command waits only for earlier ones that write its key.
-/// If it needs a lease, another transaction or the time that is left of a lease, the others go on meanwhile.
+/// One transaction is in flight at a time, and contains all commands that are ready. A command may be delayed because
+/// it needs an etcd lease, a second transaction or a TTL lookup. Other commands are sent meanwhile, unless the delayed
+/// command still has to write their key.
 ///
-/// Answers keep their order. So a command that is delayed gives up before its vote's time is over. Later commands have later
-/// deadlines, so it makes none of them late.
+/// Replies are delivered in command order, so one delayed command could make all later commands time out. To prevent
+/// that, a delayed command gives up shortly before its own timeout. The later commands have later timeouts, so their
+/// replies are still in time.
 struct EtcdQueue {
-    /// The most commands in one transaction. etcd allows 128 operations.
+    /// The maximum number of commands in one transaction. This is below etcd's limit of 128 operations.
     static let commandsPerTransaction = 100
-    /// Grants of leases that are under way at once, and questions about leases. Each takes a connection.
+    /// The maximum number of etcd lease grants in flight. The same limit applies to TTL lookups. Each such request
+    /// needs its own TCP connection.
     static let requestsAtOnce = 8
-    /// The most transactions for one command. Of the processes that extend one ticket at once, one succeeds each time.
+    /// The maximum number of transactions for one command. A renewal can need many: if several processes share a lock
+    /// through a lease ticket and renew it at the same time, only one succeeds, and the others retry.
     static let tries = 100
 
     enum Request {
@@ -26,18 +31,19 @@ struct EtcdQueue {
         enum State {
             case unsent
             case sent
-            /// Its answer needs the time that is left of a lease.
+            /// The command's reply is waiting for the remaining TTL of this etcd lease.
             case asking(lease: Int64, @Sendable (_ seconds: Int64) -> Answer)
             case answered(Answer)
         }
 
         var plan: EtcdCommandPlan
         let givenAt: Int64
-        /// When it was given, or came back from its last transaction.
+        /// The time at which the command was queued, or queued again after a transaction.
         var readyAt: Int64
         var state = State.unsent
         var tries = 0
-        /// Whether it needs more than a lease that is asked for at once, and one transaction.
+        /// Whether the command needs an extra step, and therefore has a deadline. The extra step is a TTL lookup, a
+        /// second transaction that needs an etcd lease, or a wait until an etcd lease can be requested.
         var isDelayed = false
 
         var isUnsent: Bool { if case .unsent = state { true } else { false } }
@@ -45,21 +51,22 @@ struct EtcdQueue {
         var question: Int64? { if case .asking(let lease, _) = state { lease } else { nil } }
     }
 
-    /// The time that a vote has; nil for no limit.
+    /// The timeout of a vote; nil for no limit.
     private let voteTime: Int64?
     private var entries: [Entry] = []
-    /// The number of commands before ``entries``.
+    /// The number of commands already removed from ``entries``, which is also the sequence number of the first entry.
     private var answered = 0
-    /// The sequence numbers of the commands in the transaction that is under way, and its start.
+    /// The transaction in flight: the sequence numbers of its commands, and its start time.
     private var transaction: (commands: [Int], start: Int64)?
-    /// How long the last transaction took.
+    /// The duration of the last transaction.
     private var roundTrip: Int64 = 0
     private var leases: EtcdLeases
-    /// The leases whose time is being asked for.
+    /// The IDs of the etcd leases for which a TTL lookup is in flight.
     private var questions: Set<Int64> = []
-    /// The sequence numbers of the acquires that are not sent yet, and that no other command with their owner ID follows.
+    /// The sequence numbers of unsent acquires, by owner ID, so that a release can cancel its acquire. Any later
+    /// command with the same owner ID removes the entry.
     private var unsentAcquires: [OwnerID: Int] = [:]
-    /// When the next command gives up.
+    /// The earliest time at which a delayed command times out.
     private(set) var deadline: Int64?
 
     init(voteTime: Nanoseconds?, revision: Int64) {
@@ -76,14 +83,15 @@ struct EtcdQueue {
         guard let command = plan.command else { return }
         let acquire = unsentAcquires.removeValue(forKey: command.ownerID)
         if plan.isAcquire { unsentAcquires[command.ownerID] = answered + entries.count }
-        // Otherwise many requests for one resource that are cancelled at once would each take two transactions.
+        // If the acquire for this release has not been sent yet, send neither command. This saves two transactions for
+        // each cancelled lock request, which matters when many are cancelled at once.
         if case .release(.nothing) = command.verb, let acquire {
             fail(acquire - answered, reason: "not sent, because the lock was already released")
             entry.state = .answered(.missing)
         }
     }
 
-    /// Removes and returns the answers whose turn it is.
+    /// Removes and returns the replies at the front of the queue, up to the first command that has no reply yet.
     mutating func takeAnswers() -> [Answer] {
         let answers = entries.prefix { $0.answer != nil }.compactMap(\.answer)
         entries.removeFirst(answers.count)
@@ -106,24 +114,26 @@ struct EtcdQueue {
 // MARK: - Requests
 
 extension EtcdQueue {
-    /// Returns the requests to make now. Call it after each change and at the ``deadline``, and ``takeAnswers()`` after it.
+    /// Returns the requests to send now. Call this method after each change and at the ``deadline``, and then call
+    /// ``takeAnswers()``.
     mutating func nextRequests(at now: Int64) -> [Request] {
         leases.forget(endingBy: entries.first?.givenAt ?? now)
         giveUpLateCommands(at: now)
-        // The transaction is first, so that it gets a connection that is open.
+        // Put the transaction first, so that it gets a TCP connection that is already open.
         let requests = beginTransaction(at: now) + beginGrants(at: now) + beginQuestions()
         deadline = entries.compactMap { deadline(of: $0) }.min().map { $0 + 1 }
         return requests
     }
 
-    /// When a command gives up; nil if it does not.
+    /// Returns the time at which a command times out; nil if the command has no deadline.
     private func deadline(of entry: Entry) -> Int64? {
         guard let voteTime, entry.isDelayed else { return nil }
         let end = entry.givenAt + voteTime
         let margin = voteTime / 8
         return switch entry.state {
         case .asking: end - margin
-        // Leave time for its own transaction, and for that of a command that waits for its key.
+        // Give up while there is still time for two transactions: one for this command, and one for a later command on
+        // the same key.
         case .unsent: end - roundTrip - max(roundTrip, margin)
         case .sent, .answered: nil
         }
@@ -141,7 +151,7 @@ extension EtcdQueue {
         }
     }
 
-    /// Nil if the command lacks its lease.
+    /// Returns the context for the command's transaction; nil if the command is still waiting for an etcd lease.
     private func context(of entry: Entry) -> EtcdCommandPlan.Context? {
         guard let seconds = entry.plan.seconds else { return EtcdCommandPlan.Context(lease: 0, revision: 0) }
         return leases.context(for: seconds, givenAt: entry.readyAt)
@@ -167,7 +177,7 @@ extension EtcdQueue {
 
     private mutating func beginGrants(at now: Int64) -> [Request] {
         var lacking = entries.indices.filter { entries[$0].isUnsent && context(of: entries[$0]) == nil }
-        // Locks that are held come first.
+        // Request etcd leases for held locks first, and for new acquires last.
         lacking = lacking.filter { !entries[$0].plan.isAcquire } + lacking.filter { entries[$0].plan.isAcquire }
         var requests: [Request] = []
         for index in lacking {
@@ -190,9 +200,11 @@ extension EtcdQueue {
     }
 }
 
-// MARK: - Their results
+// MARK: - Results
 
 extension EtcdQueue {
+    /// Handles the results of the transaction in flight.
+    ///
     /// - Parameter date: The server's clock, in seconds since 1970.
     mutating func endTransaction(_ results: [JSON], revision: Int64, date: Int64, at now: Int64) {
         leases.observe(revision: revision, at: now)
@@ -209,9 +221,9 @@ extension EtcdQueue {
         }
     }
 
-    /// Ends a transaction that has done nothing.
+    /// Handles a transaction that etcd rejected without changing anything.
     mutating func failTransaction(_ kind: NodeError.Kind, reason: String, isLeaseMissing: Bool, at now: Int64) {
-        // Somebody has revoked a lease, and the answer does not say which.
+        // Discard all cached etcd leases, because one has been revoked and the error does not identify which.
         if isLeaseMissing { leases.forget(endingBy: .max) }
         for index in takeTransaction(at: now) {
             if isLeaseMissing {
@@ -222,7 +234,7 @@ extension EtcdQueue {
         }
     }
 
-    /// Returns the indices of its commands.
+    /// Marks the transaction in flight as finished, and returns the indices of its commands in ``entries``.
     private mutating func takeTransaction(at now: Int64) -> [Int] {
         guard let (commands, start) = transaction.take() else {
             preconditionFailure("received a result with no transaction in progress")
@@ -235,7 +247,8 @@ extension EtcdQueue {
         entries[index].tries += 1
         entries[index].state = .unsent
         entries[index].readyAt = now
-        // A release that needs no lease is sent, however late.
+        // Set a deadline for the retry only if the command needs an etcd lease. A plain release needs none, so it is
+        // always sent, even if it is very late.
         entries[index].isDelayed = entries[index].plan.seconds != nil
         if entries[index].tries == Self.tries { fail(index, reason: reason) }
     }
@@ -249,7 +262,9 @@ extension EtcdQueue {
         }
     }
 
-    /// - Parameter seconds: The time that is left of the lease.
+    /// Completes the commands that were waiting for the TTL lookup of this etcd lease.
+    ///
+    /// - Parameter seconds: The remaining TTL of the lease.
     mutating func endQuestion(about lease: Int64, seconds: Int64) {
         questions.remove(lease)
         for index in entries.indices {

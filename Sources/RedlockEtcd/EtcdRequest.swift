@@ -1,12 +1,12 @@
 internal import RedlockJSON
 
-/// Parts of a transaction, as the JSON gateway of etcd takes them.
+/// Builds transactions and other requests in the format of etcd's JSON gateway.
 enum EtcdRequest {
     static func transaction(if conditions: [JSON] = [], success: [JSON], else failure: [JSON] = []) -> JSON {
         .record(["compare": .array(conditions), "success": .array(success), "failure": .array(failure)])
     }
 
-    /// A transaction as one operation of another.
+    /// Wraps a transaction as one operation of an outer transaction.
     static func nested(_ transaction: JSON) -> JSON { .record(["request_txn": transaction]) }
 
     enum Comparison: String {
@@ -15,17 +15,18 @@ enum EtcdRequest {
         case greater = "GREATER"
     }
 
-    /// Compares a value as text. False if the key is missing.
+    /// Returns a condition that compares a key's value bytewise. The condition is false if the key is missing.
     static func value(of key: [UInt8], is comparison: Comparison, value: [UInt8]) -> JSON {
         compare(key, comparison: comparison, target: "VALUE", member: "value", value: encoded(value))
     }
 
-    /// Compares the ID of the key's lease, which is zero if the key has none.
+    /// Returns a condition that compares the ID of the key's etcd lease. The ID is zero if the key has no lease.
     static func lease(of key: [UInt8], is comparison: Comparison, lease: Int64) -> JSON {
         compare(key, comparison: comparison, target: "LEASE", member: "lease", value: .string(String(lease)))
     }
 
-    /// Compares the revision at which the key was last changed, which is zero if the key is missing.
+    /// Returns a condition that compares the revision at which the key was last changed. The revision is zero if the
+    /// key is missing.
     static func revision(of key: [UInt8], is comparison: Comparison, revision: Int64) -> JSON {
         compare(key, comparison: comparison, target: "MOD", member: "mod_revision", value: .string(String(revision)))
     }
@@ -41,9 +42,11 @@ enum EtcdRequest {
         ])
     }
 
+    /// Returns an operation that writes a key.
+    ///
     /// - Parameters:
-    ///   - value: Nil to keep the present one. Then the key must exist.
-    ///   - lease: Zero for a key that does not expire.
+    ///   - value: The new value; nil to keep the current value, in which case the key must exist.
+    ///   - lease: The ID of the etcd lease; zero for a key that does not expire.
     static func put(_ key: [UInt8], value: [UInt8]?, lease: Int64 = 0) -> JSON {
         .record([
             "request_put": .record([
@@ -55,17 +58,18 @@ enum EtcdRequest {
 
     static func range(_ key: [UInt8]) -> JSON { .record(["request_range": .record(["key": encoded(key)])]) }
 
-    /// A request that fails if the cluster has compacted its history.
+    /// Returns a request that reads a key at revision 1. The request fails if the cluster has ever compacted its
+    /// history.
     static func firstRevision(of key: [UInt8]) -> JSON { .record(["key": encoded(key), "revision": "1"]) }
 
-    /// The first keys from this one to the end.
+    /// Returns a request that reads up to `limit` keys in the range `key..<end`.
     static func range(_ key: [UInt8], to end: [UInt8], limit: Int) -> JSON {
         .record(["key": encoded(key), "range_end": encoded(end), "limit": .string(String(limit))])
     }
 
     static func delete(_ key: [UInt8]) -> JSON { .record(["request_delete_range": .record(["key": encoded(key)])]) }
 
-    /// Watches a key, or all keys from it to the end.
+    /// Returns a request that watches `key`, or the range `key..<end` if `end` is given.
     static func watch(_ key: [UInt8], to end: [UInt8]? = nil, onlyDeletions: Bool) -> JSON {
         .record([
             "create_request": .record([
@@ -78,10 +82,10 @@ enum EtcdRequest {
     private static func encoded(_ bytes: [UInt8]) -> JSON { .string(Base64.encode(bytes)) }
 }
 
-/// Parts of an answer. The gateway leaves out what is false, zero or empty, and writes numbers of 64 bits as strings. Everything may
-/// be missing: the answer may come from any server.
+/// Accessors for etcd's responses. The gateway omits false, zero and empty values, and encodes 64-bit numbers as
+/// strings. Any field may be missing, because the server might not be etcd.
 extension JSON {
-    /// Whether the conditions of a transaction held.
+    /// Whether all conditions of the transaction were true.
     var succeeded: Bool { self["succeeded"] == .bool(true) }
 
     /// The responses of a transaction, one for each operation.
@@ -90,7 +94,7 @@ extension JSON {
     /// The result of a nested transaction.
     var transaction: JSON { self["response_txn"] ?? .null }
 
-    /// The first key that a range has found.
+    /// The first key-value pair in a range response.
     var pair: EtcdPair? { self["response_range"]?.elements(of: "kvs").first.flatMap { EtcdPair($0) } }
 
     func elements(of key: String) -> [JSON] { if case .array(let elements)? = self[key] { elements } else { [] } }
@@ -103,12 +107,12 @@ extension JSON {
         }
     }
 
-    /// The ID of a cluster or a member, which may not fit into `Int64`.
+    /// Returns a cluster ID or member ID as a string, because the ID may not fit into `Int64`.
     func identifier(_ key: String) -> String? {
         if case .string(let text)? = self[key], UInt64(text) != nil { text } else { nil }
     }
 
-    /// Nil if the value is missing, or is no Base64.
+    /// Decodes a Base64 field. Returns nil if the field is missing or invalid.
     func bytes(_ key: String) -> [UInt8]? {
         if case .string(let text)? = self[key] { Base64.decode(text) } else { nil }
     }
@@ -118,9 +122,9 @@ extension JSON {
 struct EtcdPair: Hashable, Sendable {
     var key: [UInt8]
     var value: [UInt8]
-    /// The ID of its lease; zero for none.
+    /// The ID of the key's etcd lease; zero if the key has no lease.
     var lease: Int64
-    /// The revision at which it was last changed.
+    /// The revision at which the key was last changed.
     var revision: Int64
 
     init?(_ answer: JSON) {

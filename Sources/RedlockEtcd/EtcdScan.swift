@@ -2,14 +2,14 @@
 package import RedlockIO
 internal import RedlockJSON
 
-/// Lists the locks and values of an etcd cluster. It blocks, and changes nothing.
+/// Lists the locks and values of an etcd cluster, using blocking, read-only calls.
 package enum EtcdScan {
-    /// Few enough that a page of the longest job records fits into an answer.
+    /// The number of keys per page, small enough that a page of the longest job records fits into one response.
     private static let pageKeys = 64
 
-    /// Passes the keys with this prefix to `receive`, page by page, until that returns false.
+    /// Passes the keys with this prefix to `receive`, page by page. Stops early if `receive` returns false.
     ///
-    /// - Returns: Why the scan has failed; nil if it has not.
+    /// - Returns: An error message if the scan failed; nil on success.
     package static func scan(at address: NodeAddress, prefix: [UInt8], receive: ([[UInt8]]) -> Bool) -> String? {
         do throws(EtcdFailure) {
             let client = try BlockingEtcdClient(with: address)

@@ -3,16 +3,17 @@ internal import RedlockJSON
 internal import RedlockIO
 internal import RedlockCore
 
-/// Chooses the member of a cluster that a link uses. It asks all addresses of all hosts for the identity of the data, and takes the
-/// first that answers. So a member that hangs, or has lost its majority, costs no time.
+/// Selects the cluster member that a connection uses. The search sends one read to every IP address of every host, in
+/// parallel, and selects the first member that responds. So a member that hangs, or is cut off from the majority,
+/// causes no delay.
 final class EtcdSearch {
-    /// What a member said.
+    /// A member's response, and the ``EtcdSession`` that received it.
     struct Finding {
         var session: EtcdSession
         var answer: JSON
         var date: Int64?
 
-        /// Whether both cannot be members of one cluster.
+        /// Whether the two responses come from different clusters.
         fileprivate func contradicts(_ other: Finding) -> Bool {
             answer["header"]?["cluster_id"] != other.answer["header"]?["cluster_id"]
         }
@@ -22,24 +23,26 @@ final class EtcdSearch {
     private let address: NodeAddress
     private let resolvers: [Resolver]
     private var sessions: [EtcdSession] = []
-    /// Hosts and addresses that have not failed.
+    /// The number of pending DNS lookups, plus the number of IP addresses that have not failed.
     private var candidates = 0
     private var failure: EtcdFailure?
     private var winner: Finding?
     private var handler: ((Result<Finding, EtcdFailure>) -> Void)?
 
-    /// - Parameter resolvers: One for each member in the address.
+    /// - Parameter resolvers: One resolver for each member that `address` lists.
     init(_ client: HTTPClient, for address: NodeAddress, resolvers: [Resolver]) {
         self.client = client
         self.address = address
         self.resolvers = resolvers
     }
 
-    /// Whether a link that leaves its member may find another one.
+    /// Whether a reconnect might find a different member.
     var hasAlternative: Bool { candidates > 1 }
 
-    /// - Parameter handler: Gets the first answer, or a failure if there is none. A failure follows the answer if another address
-    ///   belongs to another cluster.
+    /// Starts the search.
+    ///
+    /// - Parameter handler: Receives the first response, or a failure if all addresses fail. The handler is called
+    ///   again, with a failure, if a later response comes from a different cluster.
     func begin(_ handler: @escaping (Result<Finding, EtcdFailure>) -> Void) {
         self.handler = handler
         candidates = resolvers.count
@@ -57,7 +60,7 @@ final class EtcdSearch {
         }
     }
 
-    /// Ends all sessions, also the one that was found.
+    /// Closes every ``EtcdSession``, including that of the selected member.
     func close() {
         handler = nil
         for resolver in resolvers { resolver.cancel() }
@@ -94,7 +97,12 @@ final class EtcdSearch {
                 EtcdFailure(text: "the addresses belong to different clusters; use a separate URL for each cluster")))
     }
 
-    /// A rejection by a server says most. A refused connection says least, and is evidence only if all addresses refuse.
+    /// Whether `new` should be reported instead of the earlier failure. The search reports the most informative
+    /// failure, in this order:
+    ///
+    /// 1. A server rejected the client.
+    /// 2. Any other error, except a refused connection.
+    /// 3. "Connection refused".
     private func replacesEarlierFailure(_ new: EtcdFailure) -> Bool {
         guard let earlier = failure else { return true }
         return ![.turnedAway, .denied].contains(earlier.kind) && new.kind != .refused

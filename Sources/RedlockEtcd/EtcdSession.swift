@@ -4,7 +4,7 @@ internal import RedlockPlatform
 internal import RedlockCore
 internal import RedlockIO
 
-/// Requests to one etcd, signed in if the address has a user.
+/// Sends requests to one etcd member, and authenticates if the address includes a user.
 final class EtcdSession {
     typealias Answer = Result<(value: JSON, date: Int64?), EtcdFailure>
 
@@ -14,12 +14,13 @@ final class EtcdSession {
     private var server: HTTPClient.Server
     private var requests: Set<HTTPClient.RequestID> = []
     private var isClosed = false
-    /// Those that wait for the sign-in that is under way. They share it, because the server takes 0.1 s to check a password.
+    /// The callbacks that wait for the authentication in flight. They share one request, because the server needs 0.1 s
+    /// to check a password.
     private var signingIn: [(Result<Void, EtcdFailure>) -> Void] = []
-    /// Returns how long a request may take; nil for no limit.
+    /// Returns the request timeout; nil for no limit.
     var timeLimit: () -> Nanoseconds? = { nil }
 
-    /// - Parameter numericHost: The address to connect to; nil to have libcurl look the host up.
+    /// - Parameter numericHost: The IP address to connect to; nil to let libcurl resolve the host name.
     init(_ client: HTTPClient, to address: NodeAddress, member: NodeAddress.Endpoint, at numericHost: String? = nil) {
         self.client = client
         user = address.user
@@ -33,7 +34,7 @@ final class EtcdSession {
             certificates: try? address.tls.map(Certificates.cache.latest))
     }
 
-    /// Another session with the same member.
+    /// Creates an ``EtcdSession`` with the same member and credentials as `other`.
     init(_ client: HTTPClient, beside other: EtcdSession) {
         self.client = client
         user = other.user
@@ -41,10 +42,11 @@ final class EtcdSession {
         server = other.server
     }
 
-    /// A cluster that accepts a client without a user checks no permissions.
+    /// Whether the client authenticates as a user. A client without a user works only if the cluster does not check
+    /// permissions.
     var hasUser: Bool { user != nil }
 
-    /// Takes the credentials for the next time that it signs in.
+    /// Stores new credentials for the next authentication.
     func use(_ address: NodeAddress) {
         user = address.user
         password = address.password
@@ -54,7 +56,7 @@ final class EtcdSession {
         precondition(requests.isEmpty, "a session must be closed before it is released")
     }
 
-    /// Ends all requests without an answer. What has not left this machine is not sent later.
+    /// Cancels all requests without calling their callbacks. Data that has not left this machine is discarded.
     func close() {
         isClosed = true
         timeLimit = { nil }
@@ -63,7 +65,7 @@ final class EtcdSession {
         signingIn = []
     }
 
-    /// Signs in, if the address has a user.
+    /// Authenticates, if the address includes a user.
     func signIn(_ done: @escaping (Result<Void, EtcdFailure>) -> Void) {
         guard let user else { return done(.success(())) }
         guard !isClosed else { return }
@@ -72,11 +74,13 @@ final class EtcdSession {
         func end(_ result: Result<Void, EtcdFailure>) {
             for done in exchange(&signingIn, with: []) { done(result) }
         }
-        // A request with an expired auth token is refused, even a sign-in.
+        // Drop the old auth token, because etcd rejects any request with an expired token, even a request to
+        // authenticate.
         server.authorization = nil
         let request = JSON.record(["name": .string(user), "password": .string(password ?? "")])
         post("/v3/auth/authenticate", request: request) { [self] answer in
-            // Clients get their passwords before the cluster asks for them.
+            // Treat the error "authentication is not enabled" as success. This lets an operator give the clients their
+            // passwords first, and enable authentication later.
             if case .failure(let failure) = answer, failure.hasNoUsers { return end(.success(())) }
             end(
                 answer.flatMap { value, _ in
@@ -89,7 +93,7 @@ final class EtcdSession {
         }
     }
 
-    /// Sends a request, and signs in again if the auth token has expired.
+    /// Sends a request. If the auth token has expired, authenticates again and retries once.
     func ask(_ path: String, request: JSON, _ answered: @escaping (Answer) -> Void) {
         func postSignedIn() {
             signIn { [self] result in
@@ -114,7 +118,7 @@ final class EtcdSession {
         }
     }
 
-    /// Requests a streamed response, and passes on each part until the stream ends.
+    /// Requests a streamed response, and calls `part` for each message until the stream ends.
     func follow(
         _ path: String, request: JSON, _ part: @escaping (JSON) -> Void, ended: @escaping (EtcdFailure) -> Void
     ) {
@@ -129,7 +133,8 @@ final class EtcdSession {
             case .success(let received): response = received
             case .failure(let failure): return ended(failure)
             }
-            // An error before the first part has no line end.
+            // Look for an error in the response body. If etcd fails before the first message, its error has no trailing
+            // newline, so the line callback has not received the error.
             if case .failure(let failure) = EtcdAnswer.read(response.body, status: response.status),
                 response.status != 200
             {

@@ -3,7 +3,7 @@ package import RedlockCore
 package import RedlockIO
 internal import RedlockPlatform
 
-/// The links to nodes that are etcd clusters.
+/// The transport for nodes that are etcd clusters.
 package final class EtcdTransport: Transport {
     private struct Node {
         var address: NodeAddress
@@ -18,15 +18,18 @@ package final class EtcdTransport: Transport {
     private let isReadOnlyClient: Bool
     private let listenerClient: HTTPClient
     private var nodes: [Node]
-    /// The clients of links that have ended in this iteration of the loop.
+    /// The HTTP clients that are waiting to be closed. Their node connections were closed in this iteration of the
+    /// event loop.
     private var retired: [HTTPClient] = []
-    /// Whether something was taken that ``flush()`` has not passed on.
+    /// Whether commands or subscriptions were queued since the last ``flush()``.
     private var isUnflushed = false
 
     /// - Parameters:
-    ///   - addresses: Those of other stores are never used.
-    ///   - nodeTimeout: A link leaves a member if its vote has timed out; nil to stay.
-    ///   - isReadOnlyClient: Whether the client takes no locks. Its handshakes have the remarks that cost a request.
+    ///   - addresses: The addresses of all nodes. Only the etcd nodes are used.
+    ///   - nodeTimeout: The timeout of a vote. After a timeout, the transport closes the connection if it can switch to
+    ///     another cluster member. Pass nil to stay with the same member.
+    ///   - isReadOnlyClient: Whether the client acquires no locks, as with `redlock doctor`. If true, each handshake
+    ///     sends extra requests to collect warnings about the cluster.
     package init(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
         nodeTimeout: Nanoseconds? = nil, isReadOnlyClient: Bool = false
@@ -39,7 +42,7 @@ package final class EtcdTransport: Transport {
         nodes = addresses.map { Node(address: $0, resolvers: $0.members.map { Resolver($0, loop: loop) }) }
     }
 
-    /// Loads libcurl and the certificates of a node, and blocks for that long. Returns why they cannot be used.
+    /// Loads libcurl and a node's certificates, blocking until done. Returns an error message, or nil on success.
     package static func prepare(_ address: NodeAddress) -> String? {
         guard HTTPClient.isReady else { return libcurlLibrary.failure ?? "cannot initialize libcurl" }
         do throws(EtcdFailure) {
@@ -53,7 +56,8 @@ package final class EtcdTransport: Transport {
     // MARK: Opening and closing
 
     package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (ConnectionEvent) -> Void) {
-        // Each link has its own client. If a link has failed, its idle connections may be dead too.
+        // Give each connection a new HTTP client, because after a failure the old client's idle TCP connections may be
+        // dead too.
         let client = HTTPClient(loop: loop)
         let search = EtcdSearch(client, for: nodes[node].address, resolvers: nodes[node].resolvers)
         let connection = EtcdNodeConnection(search, loop: loop, handler: handler)
@@ -63,11 +67,12 @@ package final class EtcdTransport: Transport {
 
     package func select(_ node: Int, id: ConnectionID) { nodes[node].connections.select(id) }
 
-    /// A shutdown has waited for the releases, so nothing is left to send.
+    /// Ignores `discardUnsent`: a shutdown has already waited for the releases, so nothing is left to send.
     package func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
         guard let connection = nodes[node].connections.remove(id) else { return }
         connection.close()
-        // This may be a callback of the client, which must not be closed in it.
+        // Defer closing the HTTP client: this code may run inside one of the client's callbacks, where closing the
+        // client is not allowed.
         retired.append(connection.client)
         loop.perform { [transport = UncheckedSendable(self)] in
             for client in exchange(&transport.content.retired, with: []) { client.close() }
@@ -118,7 +123,8 @@ package final class EtcdTransport: Transport {
     }
 
     package func flush() {
-        // Answers may come at once, and lead to more commands or make room for the next transaction.
+        // Repeat until no work is left. A flush may deliver replies synchronously, and a reply may cause new commands
+        // or allow the next transaction to start.
         repeat {
             isUnflushed = false
             for node in nodes.indices {
@@ -130,7 +136,7 @@ package final class EtcdTransport: Transport {
             || nodes.contains(where: { $0.connections.current?.hasWork == true })
     }
 
-    /// ``flush()`` does what is due then.
+    /// The time at which ``flush()`` must next be called.
     package var deadline: Int64? {
         (clients.compactMap(\.deadline) + nodes.compactMap { $0.connections.current?.deadline }).min()
     }

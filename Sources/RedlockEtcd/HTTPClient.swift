@@ -4,45 +4,47 @@ internal import RedlockIO
 internal import RedlockPlatform
 internal import RedlockCore
 
-/// POST requests by libcurl, on the event loop. Connections are kept and used again. Redirects are not followed, and no proxy
-/// is used.
+/// Sends POST requests with libcurl, on the event loop. Connections are reused. Redirects are not followed, and no
+/// proxy is used.
 @safe final class HTTPClient {
 
-    /// A server, and how requests to it are made.
+    /// The address, TLS settings and credentials for requests to one server.
     struct Server {
-        /// `http://host:port`.
+        /// The base URL, in the form `http://host:port`.
         var url: String
-        /// Where to connect, whatever name the URL has for the certificate: `::host:port`.
+        /// The address to connect to, in the form `::host:port`. The host in `url` may differ, and is used to verify
+        /// the certificate.
         var connectTo: String
         var tls: TLSSettings?
         var certificates: Certificates?
-        /// For the header `Authorization`.
+        /// The value of the `Authorization` header.
         var authorization: String?
     }
 
     struct Response {
         var status: Int
-        /// The server's clock, in seconds since 1970; nil if the response does not have it.
+        /// The `Date` header, in seconds since 1970; nil if the header is missing.
         var date: Int64?
         var body: [UInt8]
     }
 
-    /// No response came, and why.
+    /// The reason why no response was received.
     struct Failure: Error {
         var reason: String
-        /// The machine answered that no process listens on the port.
+        /// Whether the connection was refused: the machine is up, but no process listens on the port.
         var isRefused = false
     }
 
-    /// Names a request; never reused.
+    /// Identifies a request. IDs are never reused.
     struct RequestID: Hashable {
         fileprivate let number: UInt64
     }
 
-    /// The largest body of a response, or line of a streamed one, in bytes. An answer to a full batch is smaller.
+    /// The maximum size, in bytes, of a response body or of one line of a streamed response. The response to a full
+    /// batch of commands is smaller.
     static let bodyBytes = 1 << 20
 
-    /// Whether libcurl is ready. It must be initialized once in a process.
+    /// Whether libcurl was loaded and initialized. The initialization must happen once per process.
     static let isReady = libcurlLibrary.failure == nil && libcurl.curl_global_init(Int(CURL_GLOBAL_ALL)) == CURLE_OK
 
     private let loop: EventLoop
@@ -51,9 +53,10 @@ internal import RedlockCore
     private var identifiers: [UnsafeMutableRawPointer: RequestID] = unsafe [:]
     private var sockets: [Int32: ForeignSocket] = [:]
     private var lastRequest: UInt64 = 0
-    /// Whether a connection that ends now is to send nothing more.
+    /// Whether a socket that libcurl closes should discard its unsent data. True only while a request is being
+    /// cancelled.
     private var discardsUnsent = false
-    /// When libcurl wants to be called, in nanoseconds of the loop's time source.
+    /// The time at which libcurl's timer expires, in nanoseconds of the loop's time source.
     private(set) var deadline: Int64?
 
     init(loop: EventLoop) {
@@ -85,12 +88,12 @@ internal import RedlockCore
 // MARK: - Requests
 
 extension HTTPClient {
-    /// Sends a request when ``work()`` is next called.
+    /// Queues a request, which is sent when ``work()`` is next called.
     ///
     /// - Parameters:
-    ///   - limit: How long the request may take; nil for no limit.
-    ///   - line: For a streamed response: takes each of its lines.
-    ///   - completion: Called once on the event loop, but not if the request is cancelled.
+    ///   - limit: The request timeout; nil for no limit.
+    ///   - line: If set, the response is streamed, and this callback receives each line.
+    ///   - completion: Called once on the event loop, unless the request is cancelled.
     func post(
         _ path: String, body: String, to server: Server, within limit: Nanoseconds? = nil,
         line: (([UInt8]) -> Void)? = nil,
@@ -98,21 +101,21 @@ extension HTTPClient {
     ) -> RequestID {
         lastRequest += 1
         let id = RequestID(number: lastRequest)
-        // Without memory there is no answer, and the node's time-outs end the link.
+        // If libcurl is out of memory, the request never completes. The node timeouts then close the connection.
         guard let multi = unsafe multi, let easy = libcurl.curl_easy_init() else { return id }
         let request = unsafe Request(easy, line: line, completion: completion)
         unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_URL, server.url + path)
-        // Signals would be handled for the whole process.
+        // Stop libcurl from using signals, because signal handlers affect the whole process.
         unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_NOSIGNAL, 1)
         unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_PROXY, "")
         unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_TCP_KEEPALIVE, 1)
         unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_TCP_KEEPIDLE, Int(KeepAlive.idleSeconds))
         unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_TCP_KEEPINTVL, Int(KeepAlive.intervalSeconds))
-        // A cancelled request must end its connection, and not one stream of it.
+        // Use HTTP/1.1, so that cancelling a request closes its TCP connection. HTTP/2 would close only one stream.
         unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1)
         unsafe redlock_curl_close_on_exec(libcurl, easy)
         unsafe redlock_curl_set_body(libcurl, easy, body, body.utf8.count)
-        // libcurl would ask first whether a long body is welcome.
+        // The empty `Expect:` header stops libcurl from waiting for `100 Continue` before it sends a long body.
         request.setHeaders(
             ["Content-Type: application/json", "Expect:"]
                 + (server.authorization.map { ["Authorization: \($0)"] } ?? []))
@@ -133,7 +136,7 @@ extension HTTPClient {
         return id
     }
 
-    /// Ends a request without a completion. What has not left this machine is not sent later.
+    /// Cancels a request without calling its completion handler. Data that has not left this machine is discarded.
     func cancel(_ id: RequestID) {
         discardsUnsent = true
         remove(id)
@@ -146,7 +149,7 @@ extension HTTPClient {
         _ = unsafe libcurl.curl_multi_remove_handle(multi, request.easy)
     }
 
-    /// Ends all requests and connections.
+    /// Cancels all requests and closes all connections.
     func close() {
         guard let multi = unsafe multi else { return }
         for id in Array(requests.keys) { cancel(id) }
@@ -160,10 +163,10 @@ extension HTTPClient {
 // MARK: - Work
 
 extension HTTPClient {
-    /// Whether ``work()`` has something to do.
+    /// Whether libcurl's timer has expired, so that ``work()`` must be called.
     var isDue: Bool { deadline.map { $0 <= loop.time.nanoseconds } ?? false }
 
-    /// Lets libcurl do what is due by the clock.
+    /// Runs libcurl's timeout handling if its timer has expired.
     func work() {
         guard isDue else { return }
         deadline = nil
@@ -172,7 +175,7 @@ extension HTTPClient {
 
     private func act(on socket: curl_socket_t) {
         var running: Int32 = 0
-        // With no flags, libcurl finds out by itself what the socket is ready for.
+        // Pass no event flags, so that libcurl checks the socket's readiness itself.
         _ = unsafe libcurl.curl_multi_socket_action(multi, socket, 0, &running)
         deliverLines()
         var result = CURLE_OK
@@ -184,7 +187,8 @@ extension HTTPClient {
         }
     }
 
-    /// Must not run in a callback of libcurl, because the receiver of a line may cancel the request.
+    /// Delivers the buffered lines of streamed responses. Must not be called from a libcurl callback, because a line's
+    /// receiver may cancel the request.
     private func deliverLines() {
         let ids = requests.filter { !$0.value.lines.isEmpty }.map { $0.key }
         for id in ids {
@@ -202,7 +206,7 @@ extension HTTPClient {
         }
         let interest: EventLoop.Interest = events & CURL_POLL_OUT == 0 ? .read : .readAndWrite
         if let known = sockets[socket] { return known.change(to: interest) }
-        // Without a watch, the request ends by its node's time-out.
+        // If the socket cannot be registered with the event loop, the request stalls until the node timeout.
         sockets[socket] = try? ForeignSocket(socket, interest: interest, loop: loop) { [unowned self] in act(on: socket)
         }
     }
@@ -220,11 +224,12 @@ extension HTTPClient {
         private var lists: [UnsafeMutablePointer<curl_slist>] = unsafe []
         private var body: [UInt8] = []
         private var isTooLong = false
-        /// libcurl writes the cause of a failure here. The text of its error code does not say what is wrong with a certificate.
+        /// libcurl's error buffer. The generic text for an error code does not explain what is wrong with a
+        /// certificate.
         private let cause = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
-        /// Lines of a streamed response that are not delivered yet.
+        /// The lines of a streamed response that have not been delivered yet.
         var lines: [[UInt8]] = []
-        /// Takes each line of a streamed response.
+        /// The callback for each line of a streamed response.
         let line: (([UInt8]) -> Void)?
         let completion: (Result<Response, Failure>) -> Void
 
@@ -264,7 +269,7 @@ extension HTTPClient {
                 unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_SSL_VERIFYHOST, 0)
             }
             if tls.authorities != nil {
-                // Otherwise the system's authorities would count too.
+                // Clear libcurl's default CA paths, so that only the configured CAs are trusted.
                 unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_CAINFO, nil)
                 unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_CAPATH, nil)
             }
@@ -273,7 +278,7 @@ extension HTTPClient {
             set(CURLOPT_SSLKEY_BLOB, files?.key)
         }
 
-        /// Returns how many bytes were taken. Fewer than all end the request.
+        /// Buffers received bytes, and returns the number accepted. A short count makes libcurl abort the transfer.
         func take(_ bytes: UnsafeRawBufferPointer) -> Int {
             guard body.count + bytes.count <= HTTPClient.bodyBytes else {
                 isTooLong = true

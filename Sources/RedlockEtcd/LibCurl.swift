@@ -6,6 +6,6 @@ let libcurlLibrary = unsafe DynamicLibrary(redlock_libcurl(), package: "libcurl4
     unsafe redlock_libcurl_load(&$0)
 }
 
-/// The functions of libcurl. Use them only if the library has no failure.
+/// The functions of libcurl. Call them only if `libcurlLibrary.failure` is nil.
 var libcurl: redlock_libcurl { libcurlLibrary.functions }
 #endif

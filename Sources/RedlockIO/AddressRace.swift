@@ -1,29 +1,32 @@
 internal import RedlockPlatform
 
-/// Connects to one of the addresses of a name.
+/// Connects to one of the IP addresses of a host name.
 ///
-/// The addresses may lead to different servers, so all clients must prefer the same one. But a dead address must not hide the others. The
-/// rule, from RFC 8305: *try them in the resolver's order, and begin the next one when the last has failed or has taken 250 ms. The first
-/// connection that is accepted wins.*
+/// The addresses may lead to different servers, so all clients must prefer the same one. But a dead address must not
+/// hide the others. The rule, from RFC 8305: *try the addresses in the resolver's order, and start the next attempt
+/// when the previous one has failed or has taken 250 ms. The first connection that is accepted wins.*
 ///
-/// The owner waits until one of the ``sockets`` is writable or ``nextStart`` has come, and calls ``close()`` at the end.
+/// The caller waits until one of the ``sockets`` is writable or ``nextStart`` is reached, and calls ``close()`` at the
+/// end.
 package struct AddressRace {
-    /// In nanoseconds.
+    /// The delay before the next address is tried, in nanoseconds.
     private static let delay: Int64 = 250_000_000
 
     private var untried: ArraySlice<SocketAddress>
     private var lastStart: Int64 = 0
     /// The sockets that are still connecting.
     package private(set) var sockets: [Int32] = []
-    /// The error number of the last failure.
+    /// The `errno` value of the last failure.
     package private(set) var error = EADDRNOTAVAIL
 
     package init(_ addresses: [SocketAddress]) { untried = addresses[...] }
 
-    /// When to call ``startNext()`` unless a socket fails before, in nanoseconds of ``BootClock``; nil if no address is left.
+    /// The time at which to call ``startNext()`` unless a socket fails earlier, in nanoseconds of ``BootClock``; nil if
+    /// no address is left.
     package var nextStart: Int64? { untried.isEmpty ? nil : lastStart + Self.delay }
 
-    /// Begins to connect to the next address that does not fail at once. Returns its socket; nil if there is none.
+    /// Starts connecting to the next address, skipping addresses that fail immediately. Returns the new socket, or nil
+    /// if no address is left.
     @discardableResult
     package mutating func startNext() -> Int32? {
         while let address = untried.popFirst() {
@@ -38,7 +41,8 @@ package struct AddressRace {
         return nil
     }
 
-    /// Takes a socket that has become writable out of the race, and returns whether it is connected. If so, it now belongs to the caller.
+    /// Removes a socket that has become writable from the race, and returns whether it is connected. The caller owns a
+    /// connected socket; a failed socket is closed.
     package mutating func finish(_ socket: Int32) -> Bool {
         sockets.removeAll { $0 == socket }
         var number: Int32 = 0

@@ -1,18 +1,20 @@
 package import RedlockCore
 internal import RedlockPlatform
 
-/// One link to one node, on a loop of its own, for a thread that waits for each event.
+/// A blocking wrapper around one connection to one node. The connection runs on its own event loop, and the calling
+/// thread waits for each event.
 package final class BlockingTransport: @unchecked Sendable {
     private static let id = ConnectionID(number: 1)
 
     private let loop: EventLoop
-    /// Used on the event loop only.
+    /// The wrapped transport, which may be accessed only on the event loop.
     private let transport: any Transport
     private let events = Monitor<[ConnectionEvent]>([])
 
-    /// Starts to open the link to node 0.
+    /// Starts connecting to node 0.
     ///
-    /// - Parameter isListener: Whether it is the link for subscriptions.
+    /// - Parameter isListener: Whether to open a subscription connection, and report its events instead of those of the
+    ///   command connection.
     package init(isListener: Bool = false, _ makeTransport: (EventLoop) -> any Transport) throws(EventLoop.SystemError)
     {
         loop = try EventLoop()
@@ -25,7 +27,7 @@ package final class BlockingTransport: @unchecked Sendable {
             })
         loop.perform {
             let keep: (ConnectionEvent) -> Void = { event in self.events.update { $0.append(event) } }
-            // As for a client, the link for subscriptions follows the one for commands.
+            // Open the command connection first and then the subscription connection, as a normal client does.
             self.transport.connect(0, id: Self.id) { event in
                 guard case .connected = event else { return keep(event) }
                 self.transport.select(0, id: Self.id)
@@ -34,7 +36,7 @@ package final class BlockingTransport: @unchecked Sendable {
         }
     }
 
-    /// Waits for the next event; nil if the deadline comes first, in nanoseconds of ``BootClock``.
+    /// Waits for the next event. Returns nil if the deadline, in nanoseconds of ``BootClock``, passes first.
     package func next(until deadline: Int64) -> ConnectionEvent? {
         events.wait(atMost: max(deadline - BootClock.nanoseconds, 0)) { $0.isEmpty ? nil : $0.removeFirst() }
     }
@@ -44,7 +46,8 @@ package final class BlockingTransport: @unchecked Sendable {
         loop.perform { for command in commands { self.transport.send(command, to: NodeSet(0)) } }
     }
 
-    /// Reads the links on the event loop. Do not call it after ``end()``.
+    /// Runs `body` with the transport on the event loop, and waits up to 10 s for the result. Must not be called after
+    /// ``end()``.
     package func inspect<Value: Sendable>(_ body: @escaping @Sendable (any Transport) -> Value?) -> Value? {
         let result = Monitor<Value??>(nil)
         loop.perform { result.update { $0 = body(self.transport) } }

@@ -1,8 +1,9 @@
 internal import RedlockPlatform
 
-/// Runs work that may block on a thread of its own, and answers in a later iteration of the event loop.
+/// Runs blocking work on a separate thread, and delivers the result in a later iteration of the event loop.
 ///
-/// Work cannot be interrupted, so it continues after its caller has given up. The next caller then gets its result.
+/// The work cannot be interrupted, so it continues after its caller has cancelled. A caller that arrives in the
+/// meantime receives the result of that work.
 package final class BlockingWork<Value> {
     private let loop: EventLoop
     private var isRunning = false
@@ -12,9 +13,10 @@ package final class BlockingWork<Value> {
         self.loop = loop
     }
 
-    /// A new call replaces an earlier one that was not answered.
+    /// Starts the work unless earlier work is still running, and passes the result to `answer`. Replaces the pending
+    /// callback of an earlier call.
     ///
-    /// - Parameter failure: Makes the result if the system refuses a thread.
+    /// - Parameter failure: Creates the result from the error message if the thread cannot be started.
     package func run(
         _ work: @escaping @Sendable () -> Value, or failure: (String) -> Value, answer: @escaping (Value) -> Void
     ) {
@@ -32,7 +34,7 @@ package final class BlockingWork<Value> {
         }
     }
 
-    /// Drops the answer of the work that is running.
+    /// Discards the pending callback. The work itself keeps running.
     package func cancel() { waiting = nil }
 
     private func finish(_ value: Value) {
@@ -41,7 +43,7 @@ package final class BlockingWork<Value> {
     }
 }
 
-/// Passes a value through a thread or a task, which does not use it afterwards, to the event loop.
+/// Passes a non-`Sendable` value from a thread or task to the event loop. The sender must not use the value afterwards.
 package struct UncheckedSendable<Content>: @unchecked Sendable {
     package let content: Content
 

@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// The clock behind `ContinuousClock`: monotonic, and it continues while the machine is suspended.
+/// The monotonic clock that `ContinuousClock` uses, which keeps running while the machine is suspended.
 package enum BootClock {
     package static var nanoseconds: Int64 { readClock(continuousClockID) }
 }

@@ -1,11 +1,12 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// How a client names itself on the nodes, for people who look at them. No decision depends on it.
+/// The names that identify a client to an operator who inspects the nodes. The lock algorithm does not use them.
 package struct ClientIdentity: Hashable, Sendable {
-    /// Follows the owner ID in the value of each key. Printable ASCII, at most ``Limits/labelBytes``; empty for none.
+    /// The text that is stored after the owner ID in the value of each lock key. Printable ASCII, at most
+    /// ``Limits/labelBytes``; empty for no label.
     package let label: String
-    /// The name of its connections (`CLIENT SETNAME`), without spaces; nil for none.
+    /// The name for `CLIENT SETNAME`, without spaces; nil to leave the connections unnamed.
     package let connectionName: String?
 
     package static let anonymous = ClientIdentity(label: "", connectionName: nil)
@@ -15,18 +16,18 @@ package struct ClientIdentity: Hashable, Sendable {
         self.connectionName = connectionName
     }
 
-    /// Names this process: `web-3 pid=4711 start=2026-02-03T04:05:06Z`.
+    /// Returns the identity of this process, with a label such as `web-3 pid=4711 start=2026-02-03T04:05:06Z`.
     ///
-    /// - Parameter text: Follows that. Printable ASCII, at most ``Limits/holderBytes``.
+    /// - Parameter text: Extra text to append to the label. Printable ASCII, at most ``Limits/holderBytes``.
     package static func process(adding text: String = "") -> ClientIdentity {
         let start = startOfProcess.map { " start=\(utc($0))" } ?? ""
         let rest = " pid=\(getpid())\(start)" + (text.isEmpty ? "" : " \(text)")
-        // Only the host's name can be too long.
+        // Truncate the host name, which is the only part that can make the label too long.
         let host = String(host.prefix(Limits.labelBytes - rest.utf8.count))
         return ClientIdentity(label: host + rest, connectionName: "redlock:\(host):\(getpid())")
     }
 
-    /// The machine's name. A byte that is no printable ASCII becomes a question mark.
+    /// The host name of this machine. Bytes that are not printable ASCII are replaced by question marks.
     private static var host: String {
         var name = [CChar](repeating: 0, count: 256)
         guard unsafe gethostname(&name, name.count - 1) == 0 else { return "?" }
@@ -34,11 +35,12 @@ package struct ClientIdentity: Hashable, Sendable {
         return bytes.isEmpty ? "?" : String(decoding: bytes, as: UTF8.self)
     }
 
-    /// When this process was started, in seconds since 1970; nil if /proc does not say it.
+    /// The start time of this process, in seconds since 1970; nil if it cannot be read from /proc.
     ///
-    /// A process ID is used again. Together with the start, it names one process.
+    /// Process IDs are reused, so the start time is needed to identify a process uniquely.
     private static var startOfProcess: Int? {
-        // The name of the program may contain spaces and parentheses. Field 22 is the 20th after its last parenthesis.
+        // The program name in this file is in parentheses, and may itself contain spaces and parentheses. So count the
+        // fields from the last `)`: the start time (field 22) is the 20th field after it.
         guard let fields = text(of: "/proc/self/stat")?.split(separator: ")").last?.split(separator: " "),
             fields.count > 19, let ticks = Int(fields[19]),
             let boot = text(of: "/proc/stat")?.split(separator: "\n").first(where: { $0.hasPrefix("btime ") }),

@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// The links for commands to one node: the one in use, and the dials beside it.
+/// The command connections to one node: the connection in use, and any others that are being dialled.
 package struct ConnectionSet<Connection: AnyObject> {
     package private(set) var current: Connection?
     private var connections: [ConnectionID: Connection] = [:]

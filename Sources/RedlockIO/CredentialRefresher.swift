@@ -1,41 +1,46 @@
 package import RedlockCore
 internal import RedlockPlatform
 
-/// Links whose credentials change. It fetches them with each new connection, and regularly for connections that stay.
+/// Wraps a transport whose credentials change over time. Credentials are fetched on each reconnect, and periodically
+/// while a connection stays open.
 ///
-/// Only the first connection waits for that. Later ones try the last credentials, so that a source that hangs costs no lock. Those
-/// may have expired meanwhile, so *a node denies access only if it refuses credentials that have arrived since the last connection ended.*
+/// Only the first connection waits for the fetch. Later connections try the cached credentials, so that a fetch that
+/// hangs cannot cause the loss of a lock. The cached credentials may have expired, so *their rejection is treated as a
+/// temporary failure.* Access denied is reported only for fresh credentials: those fetched since the last connection
+/// ended.
 package final class CredentialRefresher: Transport {
     package enum Source: Sendable {
         case file(String, user: String?)
         case closure(@Sendable () async throws -> Secret)
     }
 
-    /// The time between two fetches for one node, and the longest time for one fetch.
+    /// The time between periodic fetches for one node, which is also the time limit of a fetch.
     package static let interval = Nanoseconds.seconds(60)
 
-    /// After this time without a result, a dial begins another fetch beside the first. It doubles with each, so a round has five at most.
+    /// The time to wait for a fetch of credentials. After this time, the next connection attempt starts another fetch
+    /// in parallel. The wait doubles with each fetch, so at most five fetches run at once.
     private static let firstFetchTimeout = Nanoseconds.seconds(2)
 
     private struct Node {
         let source: Source?
-        /// The fetches that run beside each other are a round. It ends with the first success, the last failure, or the interval.
+        /// The number of the current group of parallel fetches. A group ends when one fetch succeeds, all have failed,
+        /// or the interval has passed.
         var round = 0
         var tasks: [Task<Void, Never>] = []
         var failures = 0
-        /// Until when no further fetch begins; nil if none is under way.
+        /// The earliest time at which another parallel fetch may start; nil if no fetch is running.
         var fetchDeadline: Int64?
         var selected: ConnectionID?
-        /// Whether no fetch has succeeded since the last connection ended.
+        /// Whether the cached credentials may be stale, because no fetch has succeeded since the last connection ended.
         var isStale = false
-        /// When to fetch again, in nanoseconds of the loop's time source; nil before the first dial.
+        /// The time of the next periodic fetch, in nanoseconds of the loop's time source; nil before the first dial.
         var due: Int64?
         var last: Secret?
         /// Whether a failure was reported since the last success.
         var isFailing = false
-        /// Reads the file.
+        /// Reads the password file on another thread.
         let reader: BlockingWork<Outcome>
-        /// The latest dial, if it waits for credentials.
+        /// The latest dial, if it is still waiting for credentials.
         var waiting: (id: ConnectionID, handler: (ConnectionEvent) -> Void)?
 
         func isDue(at now: Int64) -> Bool { (due ?? .max) <= now }
@@ -52,10 +57,11 @@ package final class CredentialRefresher: Transport {
     private let loop: EventLoop
     private let interval: Nanoseconds
     private var nodes: [Node]
-    /// Called when a node keeps its previous credentials because a fetch has failed. Nothing else would show that before they expire.
+    /// Called when a fetch fails and the node keeps its previous credentials. Without this callback, the failure would
+    /// go unnoticed until the credentials expire.
     package var onFailure: ((_ node: Int, _ reason: String) -> Void)?
 
-    /// - Parameter sources: For each node; nil if its credentials never change.
+    /// - Parameter sources: The source of credentials for each node; nil for a node whose credentials never change.
     package init(
         _ base: any Transport, sources: [Source?], loop: EventLoop,
         interval: Nanoseconds = interval
@@ -74,7 +80,9 @@ package final class CredentialRefresher: Transport {
             nodes[node].waiting = (id, handler)
             if nodes[node].fetchDeadline != nil { handler(.handshakeError("waiting for credentials")) }
         }
-        // Confirmations are frequent, so they cause a fetch only if they are denied.
+        // Fetch credentials for a first connection or a reconnect, but not while another connection is in use. In that
+        // case the new connection is only a primary check. Primary checks are frequent, so they fetch credentials only
+        // after access is denied.
         if nodes[node].selected == nil { refreshCredentials(of: node) }
     }
 
@@ -89,7 +97,8 @@ package final class CredentialRefresher: Transport {
                 handler(.closed(reason: reason, kind: isStale ? .notReady : .denied))
             case .connected:
                 handler(event)
-                // Credentials that arrived during the dial have not reached this link.
+                // If new credentials arrived while the connection was opening, it authenticated with the old ones. Pass
+                // the new ones to the transport again.
                 if let last = nodes[node].last, last != credentials { base.use(last, at: node) }
             default: handler(event)
             }
@@ -110,7 +119,9 @@ package final class CredentialRefresher: Transport {
         base.disconnect(node, id: id, discardUnsent: discardUnsent)
     }
 
-    /// Nothing waits for this link. So it does not wait for a closure either: if it is refused, the next dial has the result.
+    /// Opens the subscription connection with the cached credentials, and fetches new ones in the background. If the
+    /// cached credentials are rejected, the next attempt uses the new ones. This delay is acceptable, because no
+    /// request waits for this connection to open.
     package func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) {
         refreshCredentials(of: node)
         base.listen(node, handler)
@@ -175,7 +186,7 @@ extension CredentialRefresher {
         }
     }
 
-    /// An open connection outlives a fetch that fails.
+    /// Handles the result of a fetch. A failed fetch does not close an open connection.
     private func finish(_ outcome: Outcome, of node: Int, round: Int) {
         guard nodes[node].source != nil, nodes[node].round == round else { return }
         switch outcome {

@@ -1,19 +1,22 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// One thread that waits for sockets and a timer. Only that thread touches the state of the loop, and of all links.
+/// A thread that waits for socket events and a timer. Only this thread accesses the state of the loop and of all
+/// connections.
 ///
-/// An iteration serves the sockets that are ready, then the timer, then the actions of other threads, and ends with `onIteration`.
+/// Each iteration handles the sockets that are ready, then the timer, then the actions submitted by other threads, and
+/// finally calls `onIteration`.
 ///
-/// A `Poller` watches the sockets, not Dispatch: on Linux, a Dispatch source loses events or corrupts memory when the
-/// peer of its socket hangs up (swift-corelibs-libdispatch #949 and #833).
+/// The sockets are watched by a `Poller` instead of Dispatch: on Linux, a Dispatch source loses events or corrupts
+/// memory when the peer of its socket hangs up (swift-corelibs-libdispatch #949 and #833).
 @safe package final class EventLoop: @unchecked Sendable {
     package enum Interest {
         case read
         case readAndWrite
     }
 
-    /// Identifies a watch. IDs are never reused, so an event that arrives after its socket was closed matches no watch.
+    /// Identifies a socket's registration with the loop. IDs are never reused, so an event that arrives after its
+    /// socket was closed is ignored.
     package struct WatchID: Hashable {
         fileprivate let number: UInt64
     }
@@ -23,37 +26,38 @@ internal import RedlockPlatform
         let handler: (_ writable: Bool) -> Void
     }
 
-    /// Most bytes of one read from a socket.
+    /// Maximum number of bytes in one read from a socket.
     private static let readBytes = 16_384
-    /// Most events of one iteration. The others wait for the next.
+    /// Maximum number of events per iteration. Further events are handled in the next iteration.
     private static let eventsPerIteration = 64
 
     package let time: TimeSource
     private let poller: Poller
-    /// Whether the thread was woken and has not taken the actions yet, so that further requests need no system call.
+    /// Whether a wake-up is already pending, in which case ``wakeNow()`` skips the system call.
     private let isWoken = Locked(false)
-    /// Nil once the loop has stopped. Actions that will never run must not be kept, because they may hold a reference
-    /// to the loop.
+    /// The actions that wait to run on the loop. Nil once the loop has stopped, because an action that never runs could
+    /// retain the loop forever.
     private let actions = Locked<[@Sendable () -> Void]?>([])
 
     // All properties below are used on the loop's thread only.
-    /// Holds the bytes of one read, until the next read.
+    /// The buffer for socket reads, shared by all connections and overwritten by the next read.
     package let readBuffer: UnsafeMutableRawBufferPointer
-    /// Holds the plaintext of one TLS record, until the next is decrypted.
+    /// The buffer for one decrypted TLS record, overwritten by the next record.
     private var plaintextBuffer: UnsafeMutableRawBufferPointer?
     private var watches: [UInt64: Registration] = [:]
     private var lastWatch = Poller.timerExpiry
-    /// When the timer expires. Nil if it is not set or has expired.
+    /// The time at which the timer expires; nil if the timer is not set or has already expired.
     private var timerDeadline: Int64?
     private var delayedActions: [(time: Int64, action: () -> Void)] = []
-    /// For `onTimer`: what arrived at the sockets by this time has been served. In nanoseconds of the time source.
+    /// The time up to which socket input has been handled, in nanoseconds of the time source. Updated before each call
+    /// of `onTimer`.
     package private(set) var servedAt: Int64 = 0
     private var onIteration: () -> Void = {}
     private var onTimer: () -> Void = {}
     private var isStopped = false
     private var thread: ThreadID?
 
-    /// An error of the operating system, usually that no descriptor is left.
+    /// An operating system error, usually because the process has run out of file descriptors.
     package struct SystemError: Error, CustomStringConvertible {
         package var description: String
     }
@@ -80,7 +84,8 @@ extension EventLoop {
     /// Starts the loop's thread, which keeps the loop alive until ``stop()``.
     ///
     /// - Parameters:
-    ///   - onTimer: Called after the time that ``wake(at:)`` set, when the sockets have been served.
+    ///   - onTimer: Called when the timer set by ``wake(at:)`` has expired, after pending socket events have been
+    ///     handled.
     ///   - onIteration: Called at the end of every iteration.
     package func start(onTimer: @escaping () -> Void, onIteration: @escaping () -> Void) throws(SystemError) {
         self.onTimer = onTimer
@@ -89,14 +94,14 @@ extension EventLoop {
             try startThread("redlock-loop") { [self] in run() }
             if case .manual(let time) = time { time.register(self) }
         } catch {
-            // The handlers refer to the owner of this loop: break the cycle.
+            // The handlers retain the owner of this loop, so clear them to break the reference cycle.
             self.onTimer = {}
             self.onIteration = {}
             throw SystemError(description: error.description)
         }
     }
 
-    /// Causes an iteration, from any thread.
+    /// Wakes the loop, so that it runs an iteration. May be called from any thread.
     package func wakeNow() {
         if !isWoken.withLock({ exchange(&$0, with: true) }) { poller.wake() }
     }
@@ -107,7 +112,8 @@ extension EventLoop {
         wakeNow()
     }
 
-    /// Blocks the calling thread until the loop has ended an iteration with all earlier actions. The loop must be running.
+    /// Blocks the calling thread until all actions submitted so far have run and their iteration has ended. The loop
+    /// must be running.
     package func blockUntilIterationEnds() {
         let hasEnded = Monitor(false)
         perform { [self] in perform { hasEnded.update { $0 = true } } }
@@ -156,17 +162,21 @@ extension EventLoop {
         unsafe Events(rebasing: buffer[..<poller.wait(buffer, blocks: blocks)])
     }
 
-    /// - Parameter buffer: The buffer that holds the events. It is used again if the timer has expired.
+    /// Handles the socket events, and then the timer if it has expired.
+    ///
+    /// - Parameter buffer: The memory that holds `events`. It is reused to poll the sockets again before the timer is
+    ///   handled.
     private func serve(_ events: Events, buffer: Events) {
         guard unsafe serveSockets(events) else { return }
         servedAt = time.nanoseconds
-        // Replies may have arrived while this process was paused. Read them before the timer counts them as timed out.
+        // Poll the sockets again, because replies may have arrived while this process was paused. Otherwise `onTimer`
+        // would treat their commands as timed out.
         _ = unsafe serveSockets(wait(buffer, blocks: false))
         performDueActions()
         onTimer()
     }
 
-    /// Returns whether the timer has expired.
+    /// Dispatches the events to their handlers, and returns whether the timer has expired.
     private func serveSockets(_ events: Events) -> Bool {
         var hasExpired = false
         for index in events.indices {
@@ -180,7 +190,8 @@ extension EventLoop {
                 hasExpired = true
             case let number:
                 guard let watch = watches[number] else { continue }
-                // A hang-up or an error counts as readable and writable: the next read or write reports it.
+                // A hang-up or an error is treated as readable and writable, so that the next read or write reports the
+                // failure.
                 watch.handler(event.isWritable)
             }
         }
@@ -198,8 +209,8 @@ extension EventLoop {
         return unsafe buffer
     }
 
-    /// Watches a socket until ``unwatch(_:)``. The handler should always read. `writable` is true if the socket can be
-    /// written or has failed.
+    /// Watches a socket until ``unwatch(_:)``. The handler should try to read on every call. `writable` is true if the
+    /// socket is writable or has failed.
     package func watch(
         _ descriptor: Int32, interest: Interest, handler: @escaping (_ writable: Bool) -> Void
     ) throws(SystemError) -> WatchID {
@@ -231,7 +242,8 @@ extension EventLoop {
 // MARK: - Timer
 
 extension EventLoop {
-    /// Runs an action once the machine's clock has reached this time, in nanoseconds. Call it on the loop's thread.
+    /// Schedules an action for the given time, in nanoseconds of the machine's clock. Must be called on the loop's
+    /// thread.
     package func perform(at time: Int64, _ action: @escaping () -> Void) {
         delayedActions.append((time, action))
         wake(at: time)
@@ -243,15 +255,15 @@ extension EventLoop {
         }
     }
 
-    /// Sets the timer, so that `onTimer` is called at this time or earlier. It may be earlier because the timer is not
-    /// set again for a later time: one early wake-up costs less than a system call for each change.
+    /// Sets the timer, so that `onTimer` is called at this time or earlier. A timer that is already set for an earlier
+    /// time is left unchanged, because one early wake-up costs less than a system call for each change.
     ///
     /// - Parameter time: Nanoseconds of the loop's time source.
     package func wake(at time: Int64) {
         if let timerDeadline, timerDeadline <= time { return }
         timerDeadline = time
         if case .manual(let source) = self.time {
-            // A time that has come must not wait until somebody moves the clock.
+            // If the time has already passed, fire the timer now instead of waiting for the test to advance the clock.
             if time <= source.nanoseconds { perform { [self] in handleManualTimer() } }
             return source.wake(self, at: time)
         }

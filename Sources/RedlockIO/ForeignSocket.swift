@@ -1,17 +1,18 @@
 #if PostgreSQL || MySQL || Etcd
 internal import RedlockPlatform
 
-/// Watches a socket that belongs to a client library, which may close it at any time.
+/// Watches a socket that is owned by a client library, which may close the socket at any time.
 ///
-/// What is watched is a copy of the descriptor: epoll would lose a descriptor that the library closes, and a new one may have the
-/// same number.
+/// When the library closes its descriptor, epoll stops watching it, and a new descriptor may get the same number. So
+/// the event loop watches a duplicate of the descriptor instead.
 package final class ForeignSocket {
     private let loop: EventLoop
     private let descriptor: Int32
     private var watch: EventLoop.WatchID?
     private var interest: EventLoop.Interest
 
-    /// - Parameter handler: Called when the socket may be read, may be written if that is of interest, or has failed.
+    /// - Parameter handler: Called when the socket is readable, has failed, or is writable while `interest` includes
+    ///   writing.
     package init(
         _ socket: Int32, interest: EventLoop.Interest, loop: EventLoop, handler: @escaping () -> Void
     ) throws(EventLoop.SystemError) {
@@ -39,14 +40,14 @@ package final class ForeignSocket {
         loop.change(watch, to: interest)
     }
 
-    /// Lets the system send what it has taken, and nothing more.
+    /// Shuts down the socket for writing. The kernel still sends the bytes that it has buffered.
     package func finishSending() {
         _ = shutdown(descriptor, Int32(SHUT_WR))
     }
 
-    /// Ends the watch. The library's own descriptor stays open.
+    /// Stops watching the socket. The library's own descriptor stays open.
     ///
-    /// - Parameter discardUnsent: Whether to drop what the system has not sent yet, once the library closes the socket.
+    /// - Parameter discardUnsent: Whether the kernel should discard unsent bytes when the library closes the socket.
     package func close(discardUnsent: Bool = false) {
         guard let watch else { return }
         loop.unwatch(watch)
@@ -54,7 +55,7 @@ package final class ForeignSocket {
         if discardUnsent {
             var reset = linger(l_onoff: 1, l_linger: 0)
             _ = unsafe setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &reset, socklen_t(MemoryLayout<linger>.size))
-            // The library can send nothing more.
+            // Shut down the socket, so that the library cannot send anything more.
             _ = shutdown(descriptor, Int32(SHUT_RDWR))
         }
         _ = RedlockPlatform.close(descriptor)

@@ -1,9 +1,11 @@
 internal import RedlockCore
 
-/// What all stores check before they forget fencing counters.
+/// The upper limit on the low-water mark, which is the value that a node uses in place of a deleted fencing counter.
+/// All stores check this limit before they delete old counters.
 package enum LowWaterMark {
-    /// The highest low-water mark that may replace counters. Clients refuse a higher one that other nodes do not confirm, so the
-    /// node would lose its vote for each resource whose counter is deleted.
+    /// The highest low-water mark at which old fencing counters may still be deleted. A node uses the mark in place of
+    /// every deleted counter, and clients reject a higher mark unless other nodes confirm it. So with a higher mark,
+    /// the node's vote would be ignored for every resource whose counter was deleted.
     package static let highest = Limits.fencingProposal
 
     package static let refusal =

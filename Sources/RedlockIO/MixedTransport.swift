@@ -1,15 +1,17 @@
 #if PostgreSQL || MySQL || Etcd
 package import RedlockCore
 
-/// The links to nodes of several stores: each node is served by the links of its store.
+/// A transport for nodes of different stores, such as Redis and etcd. Forwards each call to the transport of the node's
+/// store.
 package final class MixedTransport: Transport {
-    /// The links to the nodes of one store.
+    /// The transport of one store, and the nodes that use it.
     package struct Part {
         let transport: any Transport
         let nodes: NodeSet
 
         /// - Parameters:
-        ///   - links: Know every node of the set by its number in the configuration, and are asked for `nodes` alone.
+        ///   - transport: The store's transport. It is called only for `nodes`, and each node keeps its index in the
+        ///     full configuration.
         ///   - nodes: The nodes of the store.
         package init(_ transport: any Transport, for nodes: NodeSet) {
             self.transport = transport
@@ -18,12 +20,12 @@ package final class MixedTransport: Transport {
     }
 
     private let parts: [Part]
-    /// The part of each node.
+    /// For each node, the index of its entry in `parts`.
     private let partOfNode: [Int]
-    /// Whether something was taken that ``flush()`` has not passed on.
+    /// Whether a command or subscription has been buffered since the last ``flush()``.
     private var isUnflushed = false
 
-    /// - Parameter parts: Each node from 0 on is in one of them.
+    /// - Parameter parts: The transports of all stores. Every node, numbered from 0, must be in exactly one part.
     package init(_ parts: [Part]) {
         self.parts = parts
         partOfNode = (0..<parts.reduce(0) { $0 + $1.nodes.count }).map { node in
@@ -65,7 +67,8 @@ package final class MixedTransport: Transport {
     }
 
     package func flush() {
-        // A link that cannot send ends, and the engine may send more to other nodes because of that.
+        // Repeat until nothing is buffered: a failed write closes its connection, and the engine may react by sending
+        // more commands to other nodes.
         repeat {
             isUnflushed = false
             for part in parts { part.transport.flush() }

@@ -3,19 +3,22 @@ internal import RedlockPlatform
 // Nodes that consist of several Redis servers, and the addresses of those servers.
 
 extension NodeAddress {
-    /// What the ``members`` of a Redis node are.
+    /// The kind of Redis deployment: a single server, Sentinels or a cluster. The kind determines the role of the hosts
+    /// in ``members``.
     package enum Topology: Hashable, Sendable {
-        /// A server. It may turn out to be a member of a cluster.
+        /// A single server, unless the handshake shows that it is a member of a cluster.
         case single
-        /// Sentinels that know the primary by this name. Without credentials of their own, they get those of the primary.
+        /// Sentinels that monitor the primary under `name`. If `credentials` is nil, the primary's credentials are also
+        /// used for the Sentinels.
         case sentinel(name: String, credentials: Secret?)
         case cluster
     }
 
-    /// The address of one server of this node.
+    /// Returns the address of one server of this node.
     ///
-    /// Servers are often announced by IP address, and certificates are for names. So the certificate of such a server must be for
-    /// the host name that it announces, or else for the host name of the URL.
+    /// Servers are often announced by IP address, but certificates are issued for host names. So the certificate of
+    /// such a server is verified against the host name that the server announces, or else against the host name in the
+    /// URL.
     package func server(_ other: Endpoint, hostName: String? = nil) -> NodeAddress {
         var server = self
         server.endpoint = other
@@ -25,10 +28,10 @@ extension NodeAddress {
         return server
     }
 
-    /// Whether it has a password for its servers or for its Sentinels.
+    /// Whether the address includes a password for the servers or for the Sentinels.
     package var hasPassword: Bool { password != nil || sentinel(endpoint).password != nil }
 
-    /// The address of one of its Sentinels.
+    /// Returns the address of one Sentinel of this node.
     package func sentinel(_ member: Endpoint) -> NodeAddress {
         var sentinel = server(member)
         sentinel.database = 0
@@ -38,7 +41,8 @@ extension NodeAddress {
 }
 
 extension NodeAddress.Endpoint {
-    /// An address that a server has announced; nil if it is none. Without a host, it is on the machine of the sender.
+    /// Parses an address that a server has announced; returns nil if the address is invalid. If the host is missing,
+    /// the host of `sender` is used.
     package init?(host: some StringProtocol, port: some StringProtocol, from sender: Self) {
         guard let port = UInt16(port), port > 0, host.utf8.count <= 255, !host.contains(" "), host.printable == host
         else { return nil }
@@ -50,7 +54,7 @@ extension NodeAddress.Endpoint {
         }
     }
 
-    /// Nil for an IP address or a path.
+    /// The host name; nil for an IP address or a Unix socket.
     fileprivate var hostName: String? {
         guard case .tcp(let host, _) = self, !host.contains(":"), host.contains(where: \.isLetter) else { return nil }
         return host

@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// Where a node is, and how to sign in. The folder URL has the parser.
+/// The location, credentials and connection options of a node. The URL parser is in the folder `URL`.
 package struct NodeAddress: Hashable, Sendable {
     package enum Endpoint: Hashable, Sendable {
         case tcp(host: String, port: UInt16)
@@ -8,35 +8,36 @@ package struct NodeAddress: Hashable, Sendable {
     }
 
     package var endpoint: Endpoint
-    /// More members of the same cluster, or more Sentinels.
+    /// The remaining hosts, if the URL lists several, such as cluster members or Sentinels. The parser sorts the hosts,
+    /// and stores the first in ``endpoint``.
     package var otherMembers: [Endpoint] = []
     package var topology = Topology.single
     package var user: String?
     package var password: String?
-    /// The file that has the password. Parsing does not read it.
+    /// The path of the password file. The file is not read when the URL is parsed.
     package var passwordFile: String?
     package var database: Int = 0
     package var store = Store.redis
-    /// The database of a store that names its databases.
+    /// The name of the database on PostgreSQL or MySQL.
     package var databaseName: String?
     /// The schema of the table on PostgreSQL; nil for `public`.
     package var schema: String?
-    /// Nil for a connection without TLS. For stores other than Redis: nil for what their client library does by itself.
+    /// The TLS settings. Nil means no TLS for Redis, and the default behaviour of the client library for other stores.
     package var tls: TLSSettings?
-    /// For MySQL without ``tls``: whether to encrypt if the server offers it.
+    /// Whether to use TLS if the server offers it. Applies only to MySQL, and only if ``tls`` is nil.
     package var prefersTLS = false
-    /// Options of the URL that libpq gets as they are.
+    /// The URL options that are passed to libpq unchanged.
     package var libpqOptions: [String: String] = [:]
-    /// The names of the URL's options that are meant for other clients.
+    /// The names of the URL options that were ignored because they are meant for other client libraries.
     package var ignoredOptions: [String] = []
 
     package static let defaultPort: UInt16 = 6379
-    /// Most bytes of the path of a Unix socket: the size of `sun_path` without the terminating zero.
+    /// Maximum length of a Unix socket path, in bytes: the size of `sun_path` without the terminating zero.
     package static let pathBytes = MemoryLayout.size(ofValue: sockaddr_un().sun_path) - 1
 }
 
 extension NodeAddress: CustomStringConvertible {
-    /// The endpoint, safe to print: without user and password.
+    /// The node's endpoints as text, without user and password, so that the text is safe to print.
     package var description: String {
         let hosts = members.map(\.description).joined(separator: ",")
         return if case .sentinel(let name, _) = topology { "\(hosts)/\(name.printable)" } else { hosts }

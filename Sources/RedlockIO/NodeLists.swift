@@ -1,17 +1,19 @@
 package import RedlockCore
 
-/// The nodes of a lock: one list, or, while the list changes, the old and the new one.
+/// The configured nodes: normally one list, or both the old and the new list during a migration to other nodes.
 package struct NodeLists: Sendable {
-    /// Every node once. A node that is in both lists has one connection, and counts for both.
+    /// All nodes, without duplicates. A node that is in both lists has one connection, and its vote counts in both
+    /// lists.
     package private(set) var addresses: [NodeAddress] = []
-    /// The indices of the nodes of the old and of the new list in ``addresses``; empty for one list.
+    /// The old and the new list, as sets of indices into ``addresses``; empty if there is only one list.
     package private(set) var lists: [NodeSet] = []
 
     /// Parses the URLs of a lock's nodes: 1 to 15, all with different endpoints.
     ///
     /// - Parameters:
     ///   - old: The list that `urls` replaces; nil if there is only one list.
-    ///   - parse: Reads one URL. Its errors get the position of the URL, counted from the start of the old list.
+    ///   - parse: Parses one URL. An error is prefixed with the position of the URL, counted from the start of the old
+    ///     list.
     package init(
         _ urls: [String], replacing old: [String]?, parse: (String) throws(NodeAddress.ParseError) -> NodeAddress
     ) throws(NodeAddress.ParseError) {
@@ -46,7 +48,7 @@ package struct NodeLists: Sendable {
         }
     }
 
-    /// Adds a node unless the other list has it, and returns its index.
+    /// Adds a node unless it is already in the other list, and returns the node's index.
     private mutating func register(_ address: NodeAddress, for list: NodeSet) throws(NodeAddress.ParseError) -> Int {
         guard let known = addresses.firstIndex(where: address.isSameNode) else {
             guard addresses.count < Limits.nodes else {
@@ -58,12 +60,13 @@ package struct NodeLists: Sendable {
             addresses.append(address)
             return addresses.count - 1
         }
-        // Two databases of one server are not independent nodes.
+        // Reject a server that is listed twice, even with different databases: these are not independent nodes.
         guard !list.contains(known) else {
             throw NodeAddress.ParseError(
                 description: "the node \(address) is listed twice; a quorum needs independent nodes")
         }
-        // Clients that know only one of the lists would look for the lock in another database.
+        // Require the same URL in both lists. Otherwise clients that use only one of the lists could look for the lock
+        // in a different database.
         guard addresses[known] == address else {
             throw NodeAddress.ParseError(
                 description: "the node \(address) is in both lists with different URLs; use the same URL in both")
@@ -73,7 +76,8 @@ package struct NodeLists: Sendable {
 }
 
 extension NodeAddress {
-    /// The same Sentinels may watch several primaries.
+    /// Whether two addresses refer to the same node. For Sentinels the primary's name must match too, because the same
+    /// Sentinels may monitor several primaries.
     fileprivate func isSameNode(as other: NodeAddress) -> Bool {
         if case .sentinel = topology { description == other.description } else { endpoint == other.endpoint }
     }

@@ -1,18 +1,20 @@
 internal import RedlockPlatform
 
-/// A task that a manual clock waits for: that of a schedule.
+/// The task that runs a schedule, tracked so that a manual test clock can wait for it.
 ///
-/// A clock that passes three days in no time would let a schedule skip two runs. The rule: *the clock stands still while the task runs,
-/// and moves on when the task waits for the client again.* The user's code in that task may itself wait for the test, so it gets only the
-/// ``patience``.
+/// A clock that jumps ahead by three days at once would make a daily schedule skip two runs. The rule: *the clock
+/// stands still while the task runs, and advances only while the task waits for the lock client.* There is one
+/// exception: the clock waits at most ``userCodeTimeout`` for user code in the task, because that code may itself be
+/// waiting for the test.
 package final class PacedTask: Sendable {
     @TaskLocal package static var current: PacedTask?
 
-    /// For how long a clock waits for the user's code, in real time.
+    /// The maximum real time that a manual clock waits for user code.
     package static let userCodeTimeout = Duration.seconds(1)
 
     private struct State {
-        /// A count and no flag, because a task may be resumed before it has noted that it waits.
+        /// Positive while the task runs. This is a counter instead of a flag, because `resume()` may be called before
+        /// the matching `suspend()`.
         var running = 1
         var isInUserCode = false
         var resumedAt = ContinuousClock.now
@@ -20,7 +22,8 @@ package final class PacedTask: Sendable {
 
     private let state = Locked(State())
 
-    /// Runs `operation` in the current task. It is paced if the clock is manual.
+    /// Runs `operation` in the current task. If `source` is a manual clock, the clock does not advance while the
+    /// operation is busy.
     package static func run(
         on source: TimeSource, isolation: isolated (any Actor)?, _ operation: () async throws -> Void
     ) async rethrows {
@@ -43,7 +46,7 @@ package final class PacedTask: Sendable {
         }
     }
 
-    /// Call it when the user's code begins, and when it has ended.
+    /// Records that the task is entering or leaving user code.
     package func setInUserCode(_ isInUserCode: Bool) {
         state.withLock { state in
             state.isInUserCode = isInUserCode
@@ -51,10 +54,10 @@ package final class PacedTask: Sendable {
         }
     }
 
-    /// Gives code that has been cancelled the ``patience`` again.
+    /// Restarts the ``userCodeTimeout``, to give cancelled user code time to finish.
     package func restartTimeout() { state.withLock { $0.resumedAt = .now } }
 
-    /// Whether the task runs, or has run since that instant.
+    /// Whether the clock must wait for this task, because the task is running or has run since `start`.
     func holdsClock(since start: ContinuousClock.Instant) -> Bool {
         state.withLock { state in
             let isOverdue = state.isInUserCode && state.resumedAt + Self.userCodeTimeout < .now

@@ -1,5 +1,5 @@
-/// Resolves one node's host name on another thread, because `getaddrinfo` may block for many seconds. Each resolver has one
-/// lookup at a time, and a new call joins the lookup that is running.
+/// Resolves one node's host name on another thread, because `getaddrinfo` may block for many seconds. A resolver runs
+/// one lookup at a time; a call during that lookup shares its result.
 package struct Resolver {
     package typealias Outcome = Result<[SocketAddress], SocketAddress.ResolveError>
 
@@ -11,8 +11,8 @@ package struct Resolver {
         lookups = BlockingWork(loop: loop)
     }
 
-    /// Answers at once for addresses and paths, and later for names. A new call replaces an earlier one that was not
-    /// answered.
+    /// Calls `answer` immediately for an IP address or a socket path, and after the DNS lookup for a host name.
+    /// Replaces the pending callback of an earlier call.
     package func resolve(_ answer: @escaping (Outcome) -> Void) {
         switch endpoint {
         case .unix(let path): answer(.success([SocketAddress(path: path)]))
@@ -26,6 +26,6 @@ package struct Resolver {
         }
     }
 
-    /// Drops the answer of the running lookup.
+    /// Discards the pending callback. The DNS lookup itself keeps running.
     package func cancel() { lookups.cancel() }
 }

@@ -1,8 +1,8 @@
 internal import RedlockPlatform
 
-/// What a client signs in with.
+/// The user name and password with which a client authenticates.
 package struct Secret: Hashable, Sendable {
-    /// The largest file with a password, in bytes. Tokens of cloud services have up to 4,000.
+    /// Maximum size of a password file, in bytes. Authentication tokens of cloud services are up to 4,000 bytes long.
     package static let fileBytes = 16_384
 
     package var user: String?
@@ -13,10 +13,10 @@ package struct Secret: Hashable, Sendable {
         self.password = password
     }
 
-    /// Reads a password: the content of a file, without the line ends after it.
+    /// Reads the password from a file, and removes trailing newlines.
     package init(user: String?, file path: String) throws(NodeAddress.ParseError) {
         func failure(_ what: String) -> NodeAddress.ParseError {
-            // The path is not shown, because it may be a password in the wrong place.
+            // Leave the path out of the message, because the user may have entered a password as the path by mistake.
             NodeAddress.ParseError(description: "the password-file \(what)")
         }
         let file = unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
@@ -44,7 +44,7 @@ extension NodeAddress {
         password = secret.password
     }
 
-    /// Reads the file of the option `password-file`, if the URL has one.
+    /// Reads the password from the file that the URL option `password-file` specifies, if any.
     package mutating func readPassword() throws(ParseError) {
         guard let passwordFile else { return }
         do throws(ParseError) {

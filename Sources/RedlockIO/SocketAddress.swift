@@ -23,8 +23,8 @@ package struct SocketAddress: Sendable {
         }
     }
 
-    /// Resolves a host. With `numeric`, it accepts only IP addresses and never blocks. Without, it may block as long as
-    /// DNS takes.
+    /// Resolves a host to socket addresses. If `numeric` is true, accepts only IP addresses and never blocks. Otherwise
+    /// blocks until the DNS lookup finishes.
     package static func resolve(host: String, port: UInt16, numeric: Bool) -> Result<[SocketAddress], ResolveError> {
         var hints = unsafe addrinfo()
         unsafe hints.ai_socktype = SocketKind.stream.number
@@ -61,7 +61,7 @@ package struct SocketAddress: Sendable {
         }
     }
 
-    /// The numeric address, for client libraries that dial themselves; nil for the address of a Unix socket.
+    /// The IP address as text, for client libraries that open their own sockets; nil for a Unix socket.
     package var numericHost: String? {
         guard family != AF_UNIX else { return nil }
         return unsafe withUnsafeTemporaryAllocation(of: CChar.self, capacity: Int(NI_MAXHOST)) { text in
@@ -74,14 +74,14 @@ package struct SocketAddress: Sendable {
         }
     }
 
-    /// Returns a new non-blocking socket that is connected or connecting to this address. It is closed on exec.
+    /// Returns a new non-blocking, close-on-exec socket that is connected or connecting to this address.
     package func connectedSocket() -> Result<Int32, SocketError> {
         let descriptor = makeSocket(family, kind: .stream, blocks: false)
         guard descriptor >= 0 else { return .failure(SocketError(number: errno)) }
         if family != AF_UNIX {
             var on: Int32 = 1
             let size = socklen_t(MemoryLayout<Int32>.size)
-            // Send each small write at once.
+            // Disable Nagle's algorithm, so that small writes are sent immediately.
             _ = unsafe setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &on, size)
             KeepAlive.enable(on: descriptor)
         }
@@ -96,7 +96,8 @@ package struct SocketAddress: Sendable {
         return .success(descriptor)
     }
 
-    /// Whether every address of the host answers within a second that no process listens on the port. Blocks.
+    /// Whether every address of the host refuses a connection to the port (`ECONNREFUSED`) within 1 s. Blocks the
+    /// calling thread.
     package static func isRefused(host: String, port: UInt16) -> Bool {
         let addresses = (try? resolve(host: host, port: port, numeric: false).get()) ?? []
         return !addresses.isEmpty && addresses.allSatisfy { $0.connectionError == ECONNREFUSED }

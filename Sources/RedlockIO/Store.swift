@@ -5,7 +5,7 @@ internal import RedlockPlatform
 package enum Store: Hashable, Sendable, CaseIterable {
     case redis
     case postgreSQL
-    /// Also MySQL, which has the same protocol.
+    /// MariaDB or MySQL, which use the same protocol.
     case mariaDB
     case etcd
 
@@ -20,7 +20,7 @@ package enum Store: Hashable, Sendable, CaseIterable {
         }
     }
 
-    /// Whether this build can connect to it.
+    /// Whether this build includes support for the store.
     package var isBuilt: Bool {
         switch self {
         case .redis: return true
@@ -45,7 +45,7 @@ package enum Store: Hashable, Sendable, CaseIterable {
         }
     }
 
-    /// How to get a build that can connect to it.
+    /// The error message for a build without this store, with advice on how to enable it.
     var missing: String {
         let (trait, library) =
             switch self {
@@ -78,10 +78,10 @@ package enum Store: Hashable, Sendable, CaseIterable {
 }
 
 extension NodeAddress {
-    /// The most members in one URL, and the most addresses that are tried for each.
+    /// Maximum number of hosts in one URL, and of IP addresses that are tried for each etcd host.
     package static let mostMembers = 9
 
-    /// The node and the database that holds its keys, fit to be printed.
+    /// The node's address and the database that holds the lock keys, safe to print.
     package var databaseDescription: String {
         "\(self)/\(databaseName?.printable ?? String(database))" + (schema.map { ".\($0)" } ?? "")
     }

@@ -1,9 +1,10 @@
 internal import RedlockPlatform
 
-/// Keeps what is made from the files of ``TLSSettings``, so that the event loop never reads them: a file system can hang.
+/// Caches the values that are loaded from the certificate and key files of ``TLSSettings``, so that the event loop
+/// never reads these files: a file system can hang.
 ///
-/// A connection gets what was read last, and has the files read again for the next one. So certificates can be replaced without a
-/// restart, and files that cannot be loaded leave the old ones in use.
+/// Each new connection uses the cached value, and triggers a background reload for the next connection. So certificates
+/// can be replaced without a restart, and if the new files cannot be loaded, the old value stays in use.
 package final class TLSFileCache<Value: Sendable, Failure: Error>: Sendable {
     private let load: @Sendable (TLSSettings, _ old: Value?) throws(Failure) -> Value
     private let values = Locked<[TLSSettings: Value]>([:])
@@ -11,16 +12,18 @@ package final class TLSFileCache<Value: Sendable, Failure: Error>: Sendable {
 
     package init(load: @escaping @Sendable (TLSSettings, _ old: Value?) throws(Failure) -> Value) { self.load = load }
 
-    /// Reads the files, and blocks for that long. Call it when a client is created.
+    /// Loads the files into the cache, blocking the calling thread. Call this when a client is created.
     @discardableResult
     package func read(_ settings: TLSSettings) throws(Failure) -> Value {
         let value = try load(settings, values.withLock { $0[settings.files] })
-        // The old value is released outside of the lock.
+        // Return the old value from the closure (`updateValue` does this), so that the old value is not deallocated
+        // while the mutex is locked.
         _ = values.withLock { $0.updateValue(value, forKey: settings.files) }
         return value
     }
 
-    /// Does not block, if ``read(_:)`` has succeeded before.
+    /// Returns the cached value, and reloads the files in the background. Blocks only if ``read(_:)`` has not succeeded
+    /// yet.
     package func latest(_ settings: TLSSettings) throws(Failure) -> Value {
         let files = settings.files
         guard let value = values.withLock({ $0[files] }) else { return try read(settings) }
@@ -39,7 +42,7 @@ package final class TLSFileCache<Value: Sendable, Failure: Error>: Sendable {
 }
 
 extension TLSSettings {
-    /// The part that nodes can share.
+    /// The settings without the server name, so that nodes with the same files share a cache entry.
     fileprivate var files: TLSSettings {
         var files = self
         files.serverName = nil

@@ -2,15 +2,15 @@ internal import RedlockPlatform
 
 /// TLS settings of a node: which certificates to trust, and which one to present.
 package struct TLSSettings: Hashable, Sendable {
-    /// PEM file with the certificates of trusted authorities. Nil for those of the system.
+    /// PEM file with the trusted CA certificates. Nil to use the system's trust store.
     package var authorities: String?
     /// PEM file with this client's certificate and its chain. Nil for none.
     package var certificate: String?
     /// PEM file with the key of the client's certificate, without a passphrase. Nil for none.
     package var key: String?
-    /// The name that the server's certificate must have. Nil for the host of the address.
+    /// The host name to verify the server's certificate against. Nil to use the host in the node's address.
     package var serverName: String?
-    /// Whether to accept any certificate. If true, an attacker in the network can pose as the server.
+    /// Whether to skip certificate verification. If true, an attacker on the network can impersonate the server.
     package var acceptsAnyCertificate = false
 
     package init() {}
@@ -24,7 +24,7 @@ package struct TLSSettings: Hashable, Sendable {
         #endif
     }()
 
-    /// What to say if it does not.
+    /// The error message for a build without TLS support.
     package static let missing =
         "this build has no TLS; " + InstallAdvice.enableTLS
 }

@@ -5,7 +5,8 @@ package enum TimeSource: Sendable {
     case machine
     case manual(ManualTime)
 
-    /// Nanoseconds of a clock that is never set and continues during suspend: ``BootClock``, or the manual clock.
+    /// The current monotonic time, which includes time spent in suspend. Read from ``BootClock`` or from the manual
+    /// clock.
     package var nanoseconds: Int64 {
         switch self {
         case .machine: BootClock.nanoseconds
@@ -22,7 +23,8 @@ package enum TimeSource: Sendable {
     }
 }
 
-/// A clock that moves only when a test advances it. Event loops that use it act at each deadline on the way.
+/// A clock that moves only when a test advances it. The timers of the event loops that use this clock fire at each
+/// deadline along the way.
 package final class ManualTime: Sendable {
     private struct Sleeper {
         let loop: EventLoop
@@ -31,7 +33,7 @@ package final class ManualTime: Sendable {
 
     private struct State {
         var now: Int64 = 1_000_000_000_000
-        /// How far the wall clock is ahead, in microseconds.
+        /// The offset of the wall clock from `now`, in microseconds.
         var wallLead: Int64 = 1_700_000_000_000_000
         var sleepers: [ObjectIdentifier: Sleeper] = [:]
         var tasks: [PacedTask] = []
@@ -44,17 +46,18 @@ package final class ManualTime: Sendable {
     package var nanoseconds: Int64 { state.withLock { $0.now } }
     package var wallMicroseconds: Int64 { state.withLock { $0.now / 1_000 + $0.wallLead } }
 
-    /// Sets only the wall clock forward, as when the clock of a virtual machine is corrected after a stop.
+    /// Steps the wall clock forward without moving the monotonic clock, as happens when a virtual machine resumes and
+    /// corrects its time.
     package func stepWallClock(byMicroseconds step: Int64) { state.withLock { $0.wallLead += step } }
 
-    /// Advances the clock, and lets each loop act at each of its deadlines on the way. Returns when all loops have
-    /// finished.
+    /// Advances the clock, stopping at each deadline along the way to fire the timers of the event loops. Returns when
+    /// all loops have finished.
     package func advance(by nanoseconds: Int64) async {
         precondition(nanoseconds >= 0, "time cannot move backwards")
         let target = self.nanoseconds + nanoseconds
         while true {
-            // A task may resume before the loop iteration that resumed it has set the next deadline. Wait for the end of that
-            // loop iteration.
+            // Wait for each event loop to finish its iteration, so that its next deadline is known. This task may have
+            // been resumed in the middle of an iteration, before the loop set that deadline.
             for loop in loops { await loop.finishIteration() }
             await waitForTasks()
             let due = takeDue(until: target)
@@ -63,17 +66,18 @@ package final class ManualTime: Sendable {
         }
     }
 
-    /// Returns when no ``PacedTask`` runs, and no loop has work that would resume one.
+    /// Waits until no ``PacedTask`` is running, and no event loop has pending work that would resume such a task.
     private func waitForTasks() async {
-        // A body may advance the clock itself.
+        // Exclude the current task, which would otherwise wait for itself when the body of a job advances the clock.
         while case let tasks = state.withLock({ $0.tasks }).filter({ $0 !== PacedTask.current }), !tasks.isEmpty {
             let start = ContinuousClock.now
             guard !tasks.contains(where: { $0.holdsClock(since: start) }) else {
-                // A task that is cancelled cannot sleep, but must still let the others run.
+                // `Task.sleep` throws at once in a cancelled task, so yield instead to let other tasks run.
                 do { try await Task.sleep(for: .microseconds(100)) } catch { await Task.yield() }
                 continue
             }
-            // Twice, because a release in one loop notifies a waiter in another.
+            // Go through the event loops twice. A lock that is released on one loop may notify a waiter on a loop that
+            // the first pass has already visited.
             for loop in loops + loops { await loop.finishIteration() }
             if !tasks.contains(where: { $0.holdsClock(since: start) }) { return }
         }
@@ -85,8 +89,8 @@ package final class ManualTime: Sendable {
 
     private var loops: [EventLoop] { state.withLock { $0.sleepers.values.map(\.loop) } }
 
-    /// Moves the time to the earliest deadline and returns its loops. If no deadline is left before the target, returns
-    /// all loops.
+    /// Advances the time to the earliest deadline, and returns the loops that are due. If no deadline is left before
+    /// the target, advances to the target and returns all loops.
     private func takeDue(until target: Int64) -> (loops: [EventLoop], isLast: Bool) {
         state.withLock { state in
             let next = state.sleepers.values.map(\.wakeAt).min() ?? .max
@@ -113,7 +117,8 @@ package final class ManualTime: Sendable {
     /// Called when a loop has stopped.
     func forget(_ loop: EventLoop) {
         let sleeper = state.withLock { $0.sleepers.removeValue(forKey: ObjectIdentifier(loop)) }
-        // Release what may be the last reference after the lock is unlocked.
+        // `sleeper` may hold the last reference to the loop. Keep it alive until here, so that the loop is not
+        // deallocated while the mutex is locked.
         _ = sleeper
     }
 }
@@ -130,14 +135,15 @@ extension EventLoop {
             let end = EndOfIteration(continuation)
             perform { [self] in
                 body(self)
-                // Resume only after the actions that `body` has caused.
+                // The caller resumes when `end` is deallocated. Capture `end` in one more action, so that the actions
+                // that `body` has submitted run first.
                 perform { _ = end }
             }
         }
     }
 
-    /// Resumes the continuation when the last action that refers to this object has run or was dropped by a stopped
-    /// loop.
+    /// Resumes a continuation when this object is deallocated. Event loop actions capture the object, so the
+    /// continuation resumes once they have all run, or a stopped loop has discarded them.
     private final class EndOfIteration: Sendable {
         private let continuation: CheckedContinuation<Void, Never>
 

@@ -1,61 +1,68 @@
 package import RedlockCore
 
-/// An event on a link to a node, delivered on the event loop.
+/// An event on a connection to a node, delivered on the event loop.
 package enum ConnectionEvent {
-    /// The link is open. The node accepted the client and described itself in the handshake.
+    /// The connection is open: the node has accepted the client and completed the handshake.
     indirect case connected(Handshake)
-    /// The first error in reply to the handshake. The link may still open.
+    /// The first error reply during the handshake. The connection may still open.
     case handshakeError(String)
-    /// Answers to the oldest unanswered commands, in order: all that arrived together.
+    /// All answers that were received together, in order. They belong to the oldest pending commands.
     case answers([Answer])
-    /// What arrived on a link for subscriptions.
+    /// Messages received on a subscription connection.
     case pushes([Push])
-    /// The link has ended. This is its last event.
+    /// The connection has closed. No further events follow.
     case closed(reason: String, kind: Outage)
 }
 
-/// The links to all nodes of a lock: the seam between the driver, which knows no store, and a store.
+/// Manages the connections to all nodes. This protocol separates the driver, which is independent of the store, from
+/// the code for Redis, SQL or etcd.
 ///
-/// A link takes commands in order and answers them in the same order. It opens with a handshake and ends with one last
-/// event. Bytes, TLS, statements and batches are details of the link. Each node has a link for commands, a second
-/// one for subscriptions while clients wait, and a few dials that may become the link for commands.
+/// A connection answers commands in the order in which they were sent. It starts with a handshake and ends with one
+/// final event. Encoding, TLS, SQL statements and batching are hidden in the implementation. Each node has a command
+/// connection, a subscription connection while clients are waiting, and a few dials that may become the command
+/// connection.
 ///
-/// Call all methods on the event loop; handlers are called there too. A handler may be called before the
-/// method that caused the event returns. Nodes are numbered as in the configuration.
+/// Call all methods on the event loop; handlers are called there too. A handler may be called before the method that
+/// caused the event returns. Nodes are numbered as in the configuration.
 package protocol Transport: AnyObject {
-    /// Starts to open a link, beside those that the node has.
+    /// Starts opening a new connection to the node. Existing connections stay open.
     func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (ConnectionEvent) -> Void)
 
-    /// Makes an open link the link for commands. Commands that were taken for an earlier link are dropped.
+    /// Makes an open connection the node's command connection. Commands that were buffered for the previous connection
+    /// are discarded.
     func select(_ node: Int, id: ConnectionID)
 
-    /// Ends a link without an event, and forgets it. Call it also for a link that has ended by itself.
+    /// Closes and removes a connection without delivering an event. Must also be called for a connection that has
+    /// reported `closed`.
     ///
-    /// - Parameter discardUnsent: Whether to drop commands that have not left this machine, so that they never arrive.
+    /// - Parameter discardUnsent: Whether to discard commands that have not left this machine, so that they never
+    ///   arrive.
     func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool)
 
-    /// Signs in with these credentials from now on. A store that can do so signs in again on the open link for commands.
+    /// Uses these credentials from now on. If the store supports it, the open command connection authenticates again.
     func use(_ credentials: Secret, at node: Int)
 
-    /// Starts to open the link for subscriptions.
+    /// Starts opening the node's subscription connection.
     func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void)
     func stopListening(_ node: Int)
 
-    /// Takes a command for these nodes, which ``flush()`` sends. Nodes without an open link do not get it.
+    /// Buffers a command for these nodes until ``flush()``. Nodes without an open connection are skipped.
     func send(_ command: Command, to nodes: NodeSet)
 
-    /// Takes a subscription to the channel of a key, or the end of one, for the link for subscriptions.
+    /// Buffers a command that subscribes to a key's channel on the subscription connection, or unsubscribes if
+    /// `isWanted` is false.
     func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int)
 
-    /// Sends all commands that were taken, with one write per node and link. Called at the end of every loop iteration.
+    /// Sends all buffered commands, with one write per connection. Called at the end of every loop iteration.
     func flush()
 
-    /// When to call ``handleTimer()`` next, in nanoseconds of the loop's time source. Nil for never.
+    /// The time at which to call ``handleTimer()`` next, in nanoseconds of the loop's time source; nil if no timer is
+    /// needed.
     var deadline: Int64? { get }
     /// Called when ``deadline`` may have passed.
     func handleTimer()
 
-    /// Releases all handlers. By then all links are closed or have ended, and there are no more events.
+    /// Releases all handlers. All connections must already be closed. No events are delivered afterwards.
     func close()
 }
 

@@ -1,8 +1,8 @@
 internal import RedlockPlatform
 
-/// The machine's wall clock, for proposals of fencing tokens, schedules and reports.
+/// The machine's wall clock, used for schedules, for reports, and to propose fencing tokens.
 package enum WallClock {
-    /// Microseconds since 1970, by a clock that can be set.
+    /// The current time in microseconds since 1970. The value jumps when the system clock is set.
     package static var microseconds: Int64 {
         var now = timespec()
         unsafe clock_gettime(CLOCK_REALTIME, &now)

@@ -1,9 +1,9 @@
 package import RedlockCore
 
-// The only place that knows what the results of the scripts and the error words of Redis mean for a lock.
+// This file is the only place that translates script results and Redis error codes into answers for the engine.
 
 extension Answer {
-    /// Reads the reply to a verb.
+    /// Converts the reply to a lock command (a `Verb`, such as acquire or release) into an answer.
     package init(_ reply: Reply, to verb: Verb) {
         switch (verb, reply) {
         case (.acquire, .ok), (.raise, .ok): self = .granted
@@ -21,7 +21,7 @@ extension Answer {
         }
     }
 
-    /// Reads a tuple that says why a script did not grant; nil if it is malformed.
+    /// Parses the array that a script returns when it refuses a request. Returns nil if the array is malformed.
     private static func refusal(_ parts: [Reply]) -> Answer? {
         func integer(_ index: Int) -> Int64? {
             if index < parts.count, case .integer(let value) = parts[index] { value } else { nil }
@@ -46,7 +46,7 @@ extension Answer {
             ahead: min(Int(UInt16(clamping: ahead)), Limits.waiters))
     }
 
-    /// Reads the replies to a question: ``Question/replies`` of them.
+    /// Converts the replies to a ``Question`` into an answer. The length of `replies` must equal `question.replies`.
     package init(_ replies: [Reply], to question: Question) {
         switch question {
         case .clock: self = Self.clock(of: replies[0])
@@ -69,7 +69,8 @@ extension Answer {
         return .clock(microseconds: Int64(seconds) * 1_000_000 + microseconds)
     }
 
-    /// - Parameter replies: To `GET`, `PTTL`, `GET` of the fencing counter, and ``Script/report``. The last two may fail.
+    /// - Parameter replies: The replies to `GET`, `PTTL`, `GET` of the fencing counter, and ``Script/report``. Errors
+    ///   in the last two are ignored.
     private static func key(of replies: [Reply]) -> Answer {
         let value: String?
         switch replies[0] {
@@ -92,7 +93,7 @@ extension Answer {
         return .key(report)
     }
 
-    /// Reads the reply of ``Script/report``, and skips what is malformed.
+    /// Parses the reply of ``Script/report``, skipping malformed entries.
     private static func sideKeys(in reply: Reply) -> (
         count: Int, sharedHolders: [StoredValue.SharedHolder], waiters: [WaitQueue.Waiter]
     ) {
@@ -113,7 +114,7 @@ extension Answer {
 }
 
 extension Question {
-    /// How many commands of Redis ask it.
+    /// The number of Redis commands that are sent for this question, and so the number of replies.
     package var replies: Int {
         switch self {
         case .clock: 1
@@ -125,7 +126,7 @@ extension Question {
 }
 
 extension NodeError {
-    /// Reads an error reply. Any other reply is invalid.
+    /// Converts an error reply. Any other type of reply becomes an error of kind `invalid`.
     init(_ reply: Reply) {
         switch reply {
         case .error(let text): self.init(errorReply: text)
@@ -152,7 +153,7 @@ extension NodeError {
                 .other,
                 "this server shards its keys; give all clients a key prefix with a hash tag, such as '{app}:' (\(text))"
             )
-        // Redis appends the digest and the line of the script, which help no operator.
+        // Remove the script's digest and line number, which Redis appends and which are of no use to an operator.
         default: self.init(.other, text.split(separator: " script: ").prefix(1).joined())
         }
     }

@@ -1,12 +1,13 @@
 internal import RedlockCore
 
-/// Turns the replies of one connection into answers. A reply has a meaning only with its command, so it keeps what was sent.
+/// Converts the Redis replies of one connection into answers for the engine. The reader keeps a queue of the commands
+/// in flight, because the meaning of a reply depends on its command.
 struct AnswerReader {
-    /// What one reply answers.
+    /// A command that has been sent and is waiting for its reply.
     struct Expectation {
-        /// Nil for the read of the ``MarkerCheck``.
+        /// The command's operation; nil for the `GET` of the data-loss marker that ``MarkerCheck`` needs.
         let operation: Command.Operation?
-        /// More than one for a ``BatchScript``.
+        /// The number of commands that the reply answers: 1, or more for a ``BatchScript``.
         let count: Int32
 
         var isVerb: Bool { if case .verb = operation { true } else { false } }
@@ -17,31 +18,36 @@ struct AnswerReader {
         }
     }
 
-    /// The commands without an answer, from ``oldest`` on.
+    /// The commands that have been sent. Entries before the index ``oldest`` are already answered.
     private var expected: [Expectation] = []
     private var oldest = 0
-    /// The replies so far to the oldest command, if that is a question.
+    /// The replies received so far for the oldest command, if that command is a question with several replies.
     private var gathered: [Reply] = []
-    /// How many answers come before a reply that answers no command; negative if there is no such reply.
+    /// The number of commands that must still be answered before one reply is discarded (see ``skipNextExpected()``).
+    /// Negative if no reply is to be discarded.
     private var answersBeforeSkip = -1
-    /// Whether no ``BatchScript`` has failed. A proxy may refuse a script whose keys are on several of its servers.
+    /// Whether the server accepts batches; false once a ``BatchScript`` has failed. A proxy may reject a script whose
+    /// keys are on different backend servers.
     private(set) var takesBatches = true
     var markerCheck: MarkerCheck?
 
-    /// Expects a read of the record, if a command for a lock has none behind it yet. Returns whether to send it.
+    /// Returns true if the caller must now send a `GET` of the data-loss marker, and adds that `GET` to the pending
+    /// commands. The `GET` is needed if a lock command was sent since the previous one.
     mutating func expectMarkerIfNeeded() -> Bool {
         guard expected.last(where: { $0.isVerb || $0.operation == nil })?.isVerb == true else { return false }
         expected.append(Expectation(nil))
         return true
     }
 
-    /// Adds an answer to the oldest command.
+    /// Adds the oldest pending command's answer to `answers`. If there is a ``MarkerCheck``, it may hold the answer
+    /// back.
     private mutating func add(_ answer: Answer, to answers: inout [Answer]) {
         guard markerCheck != nil else { return answers.append(answer) }
         markerCheck?.add(answer, needsCheck: expected[oldest].isVerb, to: &answers)
     }
 
-    /// Drops the reply that follows those of all expected commands. False if an earlier one is still to be dropped.
+    /// Arranges to discard the reply to the next command that is sent. Returns false if an earlier reply is still
+    /// waiting to be discarded.
     mutating func skipNextExpected() -> Bool {
         guard answersBeforeSkip < 0 else { return false }
         answersBeforeSkip = expected.count - oldest
@@ -56,7 +62,7 @@ struct AnswerReader {
         expected += operations
     }
 
-    /// Reads a reply, and all that have come after it.
+    /// Processes `first`, and then all other replies that `reader` has available.
     mutating func read(_ first: Reply, andAllOf reader: some ReplySource, into answers: inout [Answer])
         throws(ReplyReader
         .ProtocolError)
@@ -65,7 +71,7 @@ struct AnswerReader {
         while let reply = try reader.next() { try read(reply, into: &answers) }
     }
 
-    /// Appends the answers that the reply completes; none if more replies belong to the command.
+    /// Processes one reply and appends the resulting answers. Appends nothing if the command needs more replies.
     mutating func read(_ reply: Reply, into answers: inout [Answer]) throws(ReplyReader.ProtocolError) {
         guard answersBeforeSkip != 0 else { return answersBeforeSkip = -1 }
         guard oldest < expected.count else {
@@ -88,7 +94,9 @@ struct AnswerReader {
             gathered.append(reply)
             guard gathered.count == question.replies else { return }
             let answer = Answer(gathered, to: question)
-            // The engine itself notices a change that a probe shows, before it counts the answers that follow.
+            // A probe (`identity`) also reads the data-loss marker, so pass that reply to the ``MarkerCheck``. If the
+            // marker has changed, the check closes the connection only if it is holding answers back. Later answers
+            // need no such protection, because the engine first sees the changed marker in the probe's answer.
             if case .identity = answer {
                 try markerCheck?.compare(gathered[ServerInfoReader.markerReply], passingTo: &answers)
             }
@@ -103,7 +111,8 @@ struct AnswerReader {
         }
     }
 
-    /// Answers each command of a batch. Commands that the batch did not carry out are resent, and then report their own errors.
+    /// Appends an answer for each command of a batch. Commands that the batch did not execute are resent individually,
+    /// and then report their own errors.
     private mutating func readBatch(_ reply: Reply, of verb: Verb, count: Int, into answers: inout [Answer]) {
         guard case .list(let results) = reply, results.count == count else {
             takesBatches = false
@@ -111,7 +120,7 @@ struct AnswerReader {
             return
         }
         for result in results {
-            // See ``Script/releaseBatch``.
+            // ``Script/releaseBatch`` returns 2 for a lock that it skipped because of waiters.
             let hasWaiters = result == .integer(2)
             add(hasWaiters ? .resendUnbatched(reason: "the lock has waiters") : Answer(result, to: verb), to: &answers)
         }
@@ -119,7 +128,8 @@ struct AnswerReader {
 }
 
 extension Answer {
-    /// Makes the engine send a command of a ``BatchScript`` again, on its own. No script is unknown: the engine responds to that error
-    /// by resending the command with its script's source, and such a command is never batched.
+    /// Returns an answer that makes the engine resend a command outside a ``BatchScript``. The error `unknownScript`
+    /// has this effect: the engine resends the command with the script's source, and commands with source are never
+    /// batched.
     fileprivate static func resendUnbatched(reason: String) -> Answer { .failed(.unknownScript, reason) }
 }

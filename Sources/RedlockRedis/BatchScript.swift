@@ -1,17 +1,19 @@
 package import RedlockCore
 
-/// Releases or extensions that follow each other on a connection, and differ only in key and owner ID. A node gets them as one
-/// script, which costs it a fraction of as many scripts.
+/// Consecutive release or extend commands on one connection that differ only in key and owner ID. They are sent as a
+/// single script, which is much cheaper for the server than one script per command.
 package struct BatchScript {
-    /// Fewer commands are sent one by one, and more begin another batch script.
+    /// The allowed number of commands in a batch. Fewer commands are sent individually; more are split into several
+    /// batches.
     package static let lengths = 3...64
 
-    /// What the commands of a batch script have in common.
+    /// The properties that all commands in one batch must share.
     package struct Form: Equatable {
-        /// The TTL of extensions; nil for releases.
+        /// The new TTL for a batch of extend commands; nil for a batch of releases.
         let milliseconds: Int64?
 
-        /// Nil if the command is never part of a batch script. A command that is sent again with its source is not, because its batch script may have failed.
+        /// Returns nil if the command cannot be batched. For example, a command that includes its script's source is
+        /// never batched, because it may be the retry of a command that failed in a batch.
         package init?(_ command: borrowing Command) {
             guard case .digest = command.scriptMode, case .exclusive = command.mode else { return nil }
             switch command.verb {

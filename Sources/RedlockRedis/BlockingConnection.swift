@@ -2,22 +2,23 @@ internal import RedlockCore
 package import RedlockIO
 internal import RedlockPlatform
 
-/// A connection to a node that blocks the calling thread, up to a deadline that covers all calls.
+/// A synchronous connection to a Redis server. Each call blocks the calling thread, and all calls share one deadline.
 ///
-/// It chooses among the addresses of a host as ``RedisSocket`` does, and uses the same formatter and reader.
+/// The connection chooses among a host's addresses as ``RedisSocket`` does, and uses the same command formatter and
+/// reply parser.
 package struct BlockingConnection: ~Copyable {
     package enum Failure: Error, Hashable, Sendable {
-        /// The host name cannot be resolved. The text has the reason.
+        /// The host name cannot be resolved, for the given reason.
         case name(String)
-        /// The node cannot be reached. The text has the reason.
+        /// The node cannot be reached, for the given reason.
         case unreachable(String)
         case refused
         case noDescriptor(String)
-        /// There was no connection before the deadline.
+        /// The connection was not established before the deadline.
         case connectTimedOut
-        /// There was no answer before the deadline.
+        /// No reply was received before the deadline.
         case answerTimedOut
-        /// The connection ended. The text has the reason.
+        /// The connection was closed, for the given reason.
         case ended(String)
         case tls(TLSFailure)
         /// The reply is not valid in the Redis protocol.
@@ -27,13 +28,15 @@ package struct BlockingConnection: ~Copyable {
     private static let readBytes = 16_384
 
     private let descriptor: Int32
-    /// In nanoseconds of ``BootClock``. Callers with many questions move it before each of them.
+    /// The deadline for all calls, in nanoseconds of ``BootClock``. A caller that sends many commands can extend the
+    /// deadline before each command.
     package var deadline: Int64
     private let reader: ReplyReader
     private var formatter = CommandFormatter()
     let security: (any TransportSecurity)?
 
-    /// Connects before the deadline, in nanoseconds of ``BootClock``. Only the DNS lookup may take longer.
+    /// Connects to the server, or fails at the deadline (in nanoseconds of ``BootClock``). Only the DNS lookup can
+    /// block beyond the deadline.
     package init(to address: NodeAddress, until deadline: Int64, expecting content: ReplyReader.Content = .answers)
         throws(Failure)
     {
@@ -71,7 +74,7 @@ package struct BlockingConnection: ~Copyable {
         }
     }
 
-    /// Sends bytes on a connection of its own, and returns the first byte of the answer; nil if there is none.
+    /// Sends bytes on a new connection, and returns the first byte of the response; nil if there is no response.
     static func firstByte(from address: NodeAddress, to bytes: [UInt8], until deadline: Int64) -> UInt8? {
         do throws(Failure) {
             let descriptor = try dial(addresses(of: address), until: deadline)
@@ -114,8 +117,8 @@ package struct BlockingConnection: ~Copyable {
     }
 
     deinit {
-        // Close alone does not end the connection while a child process that is being started has a copy of the
-        // descriptor.
+        // Shut down the socket first. `close` alone does not end the connection while a child process that is just
+        // starting has a copy of the descriptor.
         _ = shutdown(descriptor, Int32(SHUT_RDWR))
         _ = close(descriptor)
     }
@@ -128,7 +131,7 @@ package struct BlockingConnection: ~Copyable {
         }
     }
 
-    /// Returns false if the deadline passes first.
+    /// Waits until the descriptor is ready. Returns false if the deadline passes first.
     private static func wait(for descriptor: Int32, events: Int32, until deadline: Int64) -> Bool {
         wait(for: [descriptor], events: events, until: deadline) != nil
     }
@@ -167,8 +170,9 @@ extension BlockingConnection {
         do throws(Failure) {
             while replies.count < count { replies.append(try nextReply()) }
         } catch {
-            // If the server refused this client, its reply or its TLS alert has the reason. Without them, the error of the
-            // write is more precise than the end of the connection.
+            // If the write failed too, choose the more useful error. Normally that is the write error (`problem`),
+            // because the read error is only "connection closed". But throw the read error if the server sent a TLS
+            // alert or a reply, because that is how a server explains a rejection.
             if case .tls = error { throw error }
             throw replies.isEmpty ? problem ?? error : error
         }
@@ -209,7 +213,7 @@ extension BlockingConnection {
         }
     }
 
-    /// Waits for bytes. Returns none at the end of the connection.
+    /// Waits for bytes from the socket. Returns an empty slice if the peer has closed the connection.
     private static func receive(from descriptor: Int32, until deadline: Int64) throws(Failure) -> ArraySlice<UInt8> {
         var buffer = [UInt8](repeating: 0, count: readBytes)
         while wait(for: descriptor, events: POLLIN, until: deadline) {
@@ -233,7 +237,8 @@ extension BlockingConnection {
         do { return try step() } catch { throw .notRedis("\(error)") }
     }
 
-    /// Waits for bytes, and decrypts them if the connection has TLS. Returns none at its end.
+    /// Waits for bytes, and decrypts them if the connection uses TLS. Returns an empty slice if the peer has closed the
+    /// connection.
     private func receivePlaintext() throws(Failure) -> ArraySlice<UInt8> {
         guard let security else { return try Self.receive(from: descriptor, until: deadline) }
         while true {
@@ -245,7 +250,7 @@ extension BlockingConnection {
         }
     }
 
-    /// Returns no bytes if no whole record has come.
+    /// Decrypts the next TLS record. Returns an empty slice if no complete record has been received.
     private func decryptRecord(_ security: any TransportSecurity) throws(Failure) -> ArraySlice<UInt8> {
         var buffer = [UInt8](repeating: 0, count: Self.readBytes)
         do throws(TLSFailure) {

@@ -1,15 +1,17 @@
 package import RedlockCore
 
 extension Command {
-    /// What a node keeps beside the key of a lock.
+    /// The additional keys that a Redis node stores for a lock, besides the lock key itself.
     package enum SideKey: String, CaseIterable, Sendable {
-        /// The ``WaitQueue``.
+        /// The key that stores the ``WaitQueue``.
         case queue
-        /// The readers, or the holders of permits.
+        /// The key that stores the readers of a shared lock, or the permit holders of a semaphore.
         case holders
 
-        /// `r{r}:redlock-queue` for the resource `r`. It begins with the lock's key, so an ACL pattern for that covers it. The braces put
-        /// it into the same hash slot, for proxies that spread keys. A key with braces of its own gets `/` instead.
+        /// Returns the name of this side key, such as `r{r}:redlock-queue` for the lock key `r`. The name begins with
+        /// the lock key, so that the same ACL pattern covers both keys. The braces put both keys in the same hash slot,
+        /// for proxies that shard keys. If the lock key already contains braces, the name is `KEY/redlock-queue`
+        /// instead.
         package func beside(_ key: [UInt8]) -> [UInt8] {
             var sideKey: [UInt8] = []
             write(beside: key, to: &sideKey)

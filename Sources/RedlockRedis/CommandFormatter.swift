@@ -1,29 +1,31 @@
 package import RedlockCore
 
-/// Turns the commands of the lock into those of Redis, and writes them in RESP.
+/// Translates the engine's commands into Redis commands, and encodes them in RESP.
 package struct CommandFormatter {
-    /// Nearly every release has this order, and its text is too long for a string without an allocation.
+    /// The text of `WaitQueue.Order.last`, cached because nearly every release sends it, and creating the string would
+    /// allocate each time.
     private static let lastOrder = WaitQueue.Order.last.description
 
-    /// The words of the command that is being written, and their number.
+    /// The encoded arguments of the command that is being built. `count` is the number of arguments.
     private var words: [UInt8] = []
     private var count = 0
-    /// A word that is being put together, and the last result. Both are kept for their capacity.
+    /// Buffers for a single argument and for the finished command, reused to avoid allocations.
     private var scratch: [UInt8] = []
     private var result: [UInt8] = []
-    /// Follows the owner ID in the value of every key that is set: a space and the holder's label, or nothing.
+    /// The bytes that are appended to the owner ID in each lock value: a space and the holder's label, or nothing.
     private let label: [UInt8]
     private let keys: KeySpace
 
     /// - Parameters:
-    ///   - label: Says on the nodes who holds a lock. Printable ASCII, at most ``Limits/labelBytes``; empty for none.
-    ///   - keys: Names the keys that belong to no lock.
+    ///   - label: Identifies the holder of a lock to operators. Printable ASCII, at most ``Limits/labelBytes``; empty
+    ///     for no label.
+    ///   - keys: Provides the names of the keys that do not belong to a lock, such as the data-loss marker.
     package init(label: String = "", keys: KeySpace = KeySpace()) {
         self.keys = keys
         self.label = label.isEmpty ? [] : [0x20] + label.utf8
     }
 
-    /// Formats a command of the lock.
+    /// Encodes one of the engine's commands in RESP.
     package mutating func format(_ command: Command) -> [UInt8] {
         switch command.operation {
         case .verb(let verb):
@@ -95,7 +97,8 @@ package struct CommandFormatter {
             addRequest(command)
             add(command.isForeign ? "?" : permit)
         case .extend(let milliseconds), .repair(let milliseconds):
-            // Without the queue: while its slot is being moved, a cluster refuses a script if one of its keys does not exist.
+            // Leave out the wait queue's key, which may not exist. During a slot migration, a cluster rejects a script
+            // if one of the script's keys does not exist.
             add(Script.extendShared, keys: names.dropLast(), for: command)
             addValue(command)
             add([Want(command.mode).description, String(milliseconds), permit] + (command.setsKey ? ["repair"] : []))
@@ -103,7 +106,7 @@ package struct CommandFormatter {
         }
     }
 
-    /// Adds the arguments of ``Script/queueHelpers``.
+    /// Adds ARGV 1 to 5, the arguments that ``Script/queueHelpers`` expects.
     private mutating func addRequest(_ command: Command) {
         let entry = command.entry ?? WaitQueue.Entry()
         addValue(command)
@@ -130,7 +133,8 @@ package struct CommandFormatter {
         add(scratch)
     }
 
-    /// One script for all commands of the batch: their keys, for releases their queues, and all owner IDs in one word.
+    /// Encodes a batch as one script call. KEYS are the lock keys, followed by their wait queues for releases. All
+    /// owner IDs are concatenated in one argument.
     mutating func format(_ batch: BatchScript) -> [UInt8] {
         guard let form = batch.form else { preconditionFailure("a batch script must not be empty") }
         let milliseconds = form.milliseconds
@@ -152,7 +156,7 @@ package struct CommandFormatter {
         for word in words { add(word) }
     }
 
-    /// Formats a command of the lock as commands of Redis, each of which gets one reply.
+    /// Encodes one of the engine's commands as a list of Redis commands, each of which receives one reply.
     mutating func parts(of command: Command) -> [[UInt8]] {
         guard case .ask(let question) = command.operation else { return [format(command)] }
         let commands =
@@ -165,7 +169,7 @@ package struct CommandFormatter {
         return commands.map { format($0) }
     }
 
-    /// The commands that ask ``Question/key``.
+    /// Returns the Redis commands that implement ``Question/key``.
     private static func questions(about key: [UInt8]) -> [[[UInt8]]] {
         [
             ["GET"].words + [key], ["PTTL"].words + [key], ["GET"].words + [Command.counterKey(of: key)],
@@ -173,13 +177,13 @@ package struct CommandFormatter {
         ]
     }
 
-    /// Formats a subscription to this process's channel for a key, or the end of one.
+    /// Encodes `SUBSCRIBE` for this process's notification channel for a key, or `UNSUBSCRIBE` if `isWanted` is false.
     package mutating func format(subscription isWanted: Bool, to key: [UInt8]) -> [UInt8] {
         let channel = Channel.name(of: key) + " \(keys.ownChannel)".utf8
         return format([isWanted ? "SUBSCRIBE" : "UNSUBSCRIBE"].words + [channel])
     }
 
-    /// Formats any other command.
+    /// Encodes an arbitrary Redis command.
     package mutating func format(_ words: [String]) -> [UInt8] { format(words.map { [UInt8]($0.utf8) }) }
 
     package mutating func format(_ words: [[UInt8]]) -> [UInt8] {
@@ -210,7 +214,7 @@ package struct CommandFormatter {
         count += 1
     }
 
-    /// Adds what the key is to hold.
+    /// Adds the value of the lock key: the owner ID and the label.
     private mutating func addValue(_ command: Command) { add(command.ownerID, label: label) }
 
     private mutating func end() -> [UInt8] {

@@ -1,6 +1,7 @@
 internal import RedlockIO
 
-/// What one connection to a server leaves for the next: the DNS lookup that may still run, and the TLS session.
+/// The state that is reused across connections to one server: a DNS lookup that may still be running, and the TLS
+/// session.
 final class Connector {
     fileprivate let endpoint: NodeAddress.Endpoint
     fileprivate let settings: TLSSettings?
@@ -15,13 +16,14 @@ final class Connector {
     }
 }
 
-/// The connectors of one node that no connection is using.
+/// A pool of the idle ``Connector`` objects of one node.
 final class Connectors {
-    /// More connectors are dropped, the oldest first.
+    /// Maximum number of idle connectors. Beyond this limit, the oldest connector is discarded.
     private static let maximumIdle = 32
 
     let loop: EventLoop
-    /// Whether a connection to this node has ever completed its handshake. Its URL is then not the cause of an outage.
+    /// Whether a connection to this node has ever completed its handshake. If so, a later outage is not caused by a
+    /// wrong URL.
     var hasWorked = false
     private var idle: [Connector] = []
 

@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// A reply to INFO: lines `name:value`, and headings without a colon.
+/// A parsed reply to `INFO`, which consists of `name:value` lines and section headings.
 package struct InfoText {
     private var fields: [Substring: Substring] = [:]
 
@@ -8,9 +8,10 @@ package struct InfoText {
         add(text)
     }
 
-    /// Adds another section of the same server. If a name occurs twice, its first value counts.
+    /// Parses another `INFO` section from the same server. If a field occurs twice, the first value is kept.
     ///
-    /// By bytes, because clients read this every second, and a search by characters takes several times as long.
+    /// The text is scanned as bytes, because clients parse it every second, and scanning characters is several times
+    /// slower.
     package mutating func add(_ text: String) {
         for line in text.utf8.split(whereSeparator: { $0 == UInt8(ascii: "\r") || $0 == UInt8(ascii: "\n") }) {
             guard line.first != UInt8(ascii: "#"), let colon = line.firstIndex(of: UInt8(ascii: ":")) else { continue }
@@ -19,10 +20,10 @@ package struct InfoText {
         }
     }
 
-    /// The value as the server sent it. Pass it through ``printable(_:)`` before you print it.
+    /// The raw value of a field. Escape the value with ``printable(_:)`` before printing it.
     package subscript(name: String) -> Substring? { fields[name[...]] }
 
-    /// Most characters of a value that are quoted, before any is escaped.
+    /// Maximum number of characters of a value to quote in a message, counted before escaping.
     private static let quotedCharacters = 40
 
     /// Shortens and escapes a value from a server.

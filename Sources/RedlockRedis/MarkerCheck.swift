@@ -1,24 +1,27 @@
 internal import RedlockCore
 
-/// Keeps a grant from counting that a server gave right after `FLUSHALL`.
+/// Discards grants that a server issued just after `FLUSHALL`.
 ///
-/// A flush ends no connection, and the next probe may be a second away. The rule: *a write with commands for locks ends with a read of
-/// the node's record, and their answers are passed on only if the record is the same as before them.* Otherwise the connection ends,
-/// and the next handshake shows the loss. The read costs no round trip, and all commands of a write share it.
+/// `FLUSHALL` does not close connections, and the next probe may be a second away. The rule: *every socket write that
+/// contains lock commands ends with a read of the data-loss marker, and the answers to those commands are delivered
+/// only if the marker has not changed.* Otherwise the connection is closed, and the next handshake reveals the data
+/// loss. The read needs no extra round trip, and is shared by all commands in the write.
 struct MarkerCheck {
-    /// The reply to the last read of the record.
+    /// The reply to the last read of the data-loss marker.
     private var marker: Reply
-    /// The answers since the first one that needs the check.
+    /// The answers that are held back until the next read of the data-loss marker.
     private var withheld: [Answer] = []
 
     init(marker: Reply) { self.marker = marker }
 
-    /// Passes an answer on, or holds it back. Answers keep their order.
+    /// Appends the answer to `answers`, or holds it back until the marker has been checked. The order of the answers is
+    /// preserved.
     mutating func add(_ answer: Answer, needsCheck: Bool, to answers: inout [Answer]) {
         if needsCheck || !withheld.isEmpty { withheld.append(answer) } else { answers.append(answer) }
     }
 
-    /// Takes a read of the record, and passes on the answers that came before it.
+    /// Compares the data-loss marker with its previous value, and delivers the answers that were held back. Throws
+    /// instead if the marker has changed while answers are held back.
     mutating func compare(_ reply: Reply, passingTo answers: inout [Answer]) throws(ReplyReader.ProtocolError) {
         guard withheld.isEmpty || reply == marker else { throw .markerChanged }
         marker = reply

@@ -1,17 +1,19 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// One link for commands to a Redis node, which may be a single server, the primary of a set of Sentinels, or a cluster.
+/// One command connection to a Redis node, which may be a single server, a primary that Sentinels monitor, or a
+/// cluster.
 ///
-/// The rule: *a link looks up the primary before it connects, and ends when the primary is another server.* So the engine knows no
-/// topology. To it, a failover or a moved slot is another server at the node's address, with a quarantine and a reclaim. Its
-/// confirmations are new links, so they repeat the lookup.
+/// The rule: *look up the primary before connecting, and close the connection when another server becomes the primary.*
+/// So the engine needs no knowledge of the topology. To the engine, a failover or a moved slot looks like a different
+/// server at the node's address, which leads to a quarantine and a reclaim. The engine's primary checks open new
+/// connections, so they repeat the lookup.
 final class RedisNodeConnection {
-    /// Makes the connection to a server, with these keys and this handler.
+    /// Creates a connection to one server, given its address, the key space and an event handler.
     typealias Connect = (NodeAddress, KeySpace, @escaping (ConnectionEvent) -> Void) -> RedisServerConnection
 
     private(set) var serverConnection: RedisServerConnection?
-    /// Nil for a single server.
+    /// The result of the Sentinel or cluster lookup; nil for a single server.
     private(set) var servers: Servers?
     private let address: NodeAddress
     private let keys: KeySpace
@@ -20,7 +22,7 @@ final class RedisNodeConnection {
     private let connect: Connect
     private var lookup: (any Lookup)?
     private var partitionCheck: Query?
-    /// Nil once the link has ended.
+    /// The event handler; nil once the connection has closed.
     private var handler: ((ConnectionEvent) -> Void)?
 
     init(
@@ -47,7 +49,7 @@ final class RedisNodeConnection {
         }
     }
 
-    /// Ends the link without an event.
+    /// Closes the connection without delivering an event.
     func close(discardUnsent: Bool) {
         handler = nil
         lookup.take()?.close()
@@ -56,7 +58,8 @@ final class RedisNodeConnection {
     }
 
     private func fail(_ failure: ConnectionFailure) {
-        // The server that named the primary may have been out of date.
+        // Forget which cluster member reported the primary, so that the next lookup does not prefer that member. Its
+        // information may have been stale.
         known.informant = nil
         let handler = handler
         close(discardUnsent: true)
@@ -79,7 +82,8 @@ final class RedisNodeConnection {
         }
     }
 
-    /// Ends the link if a Sentinel has announced another primary.
+    /// Handles a Sentinel's announcement of a failover: closes the connection unless it already leads to the new
+    /// primary.
     func handleSwitch(to primary: NodeAddress.Endpoint) {
         guard let servers, primary != servers.primary.endpoint else { return }
         fail(ConnectionFailure("a Sentinel reports \(primary) as the new primary", kind: .notReady))
@@ -104,7 +108,8 @@ final class RedisNodeConnection {
         serverConnection.open()
     }
 
-    /// The Sentinels or the cluster may promote a replica that the server itself does not list.
+    /// Corrects the handshake's server info if the Sentinels or the cluster list more replicas than currently follow
+    /// the server. One of the extra replicas could be promoted without this server noticing.
     private func addingKnownReplicas(to handshake: Handshake) -> Handshake {
         guard case .server(var serverInfo) = handshake, let servers, let shown = serverInfo.replicas,
             shown.following < known.replicas

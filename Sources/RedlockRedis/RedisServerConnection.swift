@@ -2,16 +2,17 @@ internal import RedlockCore
 package import RedlockIO
 internal import RedlockPlatform
 
-/// One connection to the server of a node: a handshake, and then commands and their answers. Each reconnect makes a new object.
+/// One connection to a Redis server, which performs the handshake, and then sends commands and reads their answers.
+/// Each reconnect creates a new object.
 ///
-/// Use it only on the event loop; it calls its handler there.
+/// Use this class only on the event loop. The handler is called there too.
 final class RedisServerConnection {
-    /// The replies to the handshake so far.
+    /// The state of a handshake that is in progress.
     private struct Opening {
-        /// The names of the commands without a reply.
+        /// The names of the handshake commands that are still waiting for a reply.
         var unanswered: ArraySlice<String> = []
         var infoReplies: [Reply] = []
-        /// The first error. It may explain why the server closes the connection.
+        /// The first error reply, which may explain why the server then closes the connection.
         var firstError: String?
     }
 
@@ -21,20 +22,21 @@ final class RedisServerConnection {
     private(set) var isCluster = false
     private let connectors: Connectors
     private let socket: RedisSocket
-    /// Nil unless the keys have a hash tag.
+    /// Handles `ASK` and `MOVED` replies; nil unless this is a command connection to a cluster.
     private let redirects: Redirects?
     private let identity: ClientIdentity
     private var formatter: CommandFormatter
     private let handler: (ConnectionEvent) -> Void
     private let onFailedBatch: () -> Void
     private var answerReader = AnswerReader()
-    /// The command that ends a write for the ``MarkerCheck``; nil without that check.
+    /// The encoded `GET` of the data-loss marker, which is sent after lock commands for the ``MarkerCheck``; nil if
+    /// that check is disabled.
     private let markerRead: [UInt8]?
-    /// Whether it is for subscriptions.
+    /// Whether this is a subscription connection.
     private let isListener: Bool
-    /// Nil once the connection takes commands.
+    /// The state of the handshake; nil once the handshake is complete and the connection accepts commands.
     private var opening: Opening? = Opening()
-    /// Always empty. Kept for its capacity.
+    /// An empty array whose storage is reused for the next answers, to avoid allocations.
     private var spare: [Answer] = []
 
     init(
@@ -61,10 +63,11 @@ final class RedisServerConnection {
         }
     }
 
-    /// Connects. It sends AUTH, SELECT, PING, the client's name and the questions about the server in one write, so that they cost
-    /// one round trip. PING shows that the server is alive: a stopped process still accepts connections.
+    /// Connects, and sends the whole handshake in one write, so that it takes one round trip. The handshake consists of
+    /// AUTH, SELECT, PING, the client's name and the queries for the server info. PING is needed to show that the
+    /// server is alive, because even a stopped process accepts connections.
     func open() {
-        // PING comes before the questions: a server that refuses everything says why in its first reply.
+        // Send PING before the queries, because a server that rejects all commands gives the reason in its first reply.
         var commands = address.sessionCommands + [["PING"]]
         if let name = identity.connectionName { commands.append(["CLIENT", "SETNAME", name]) }
         askInHandshake(commands.map { $0.words } + ServerInfoReader.handshake(markerKey: keys.marker))
@@ -75,9 +78,9 @@ final class RedisServerConnection {
             }, onEnd: handleEnd)
     }
 
-    /// Closes the connection without an event.
+    /// Closes the connection without delivering an event.
     ///
-    /// - Parameter discardUnsent: Whether to drop bytes that have not left this machine, so that they never arrive.
+    /// - Parameter discardUnsent: Whether to discard bytes that have not left this machine, so that they never arrive.
     func close(discardUnsent: Bool) {
         redirects?.close(discardUnsent: discardUnsent)
         socket.close(discardUnsent: discardUnsent)
@@ -85,14 +88,15 @@ final class RedisServerConnection {
 
     private var isOpen: Bool { opening == nil && !socket.isClosed }
 
-    /// Adds the bytes of commands that several nodes share. Not for a cluster, whose keys are its own.
+    /// Buffers commands that were encoded once for several nodes. Not used for a cluster, whose keys may need a hash
+    /// tag.
     func take(_ bytes: [UInt8], of operations: [AnswerReader.Expectation]) {
         guard isOpen else { return }
         answerReader.expect(operations)
         socket.write(bytes)
     }
 
-    /// Adds a command for a cluster.
+    /// Encodes and buffers a command for a cluster, adding the hash tag to its keys.
     func take(_ command: Command) {
         guard isOpen else { return }
         answerReader.expect([AnswerReader.Expectation(command.operation)])
@@ -103,7 +107,8 @@ final class RedisServerConnection {
         if isOpen { write(formatter.format(subscription: isWanted, to: keys.tag + key)) }
     }
 
-    /// Managed servers end a connection whose token expires. If the server refuses the new one, the connection stays as it is.
+    /// Sends AUTH with new credentials, because managed servers close a connection when its token expires. If the
+    /// server rejects the new credentials, the connection stays open with the old ones.
     func signInAgain(with credentials: Secret) {
         var address = address
         address.use(credentials)
@@ -141,8 +146,8 @@ extension RedisServerConnection {
         if case .error(let text) = reply { readError(text, to: command) }
         if ["INFO", "TIME", "GET"].contains(command) { opening?.infoReplies.append(reply) }
         guard !socket.isClosed, let opening, opening.unanswered.isEmpty else { return }
-        // A client that took a member of a cluster for a single server would use other keys than the other clients. HELLO
-        // needs no permission.
+        // The client must find out whether the server is a cluster member, or it could use different keys than the
+        // other clients. INFO normally shows this. If INFO is denied, send HELLO, which needs no permission.
         if command != "HELLO", !keys.isOnCluster, case .error(let text) = opening.infoReplies[0],
             text.hasPrefix("NOPERM")
         {
@@ -164,7 +169,8 @@ extension RedisServerConnection {
 
     private func readError(_ text: String, to command: String) {
         if Reply.error(text).turnsAway { return socket.end(text, kind: .turnedAway) }
-        // Otherwise it would count as a server that denies INFO, and the user would be told about a quarantine.
+        // Fail with a clear message if the password is missing. Otherwise the client would treat NOAUTH as a missing
+        // permission for INFO, and report a quarantine instead of the real problem.
         if text.hasPrefix("NOAUTH"), address.password == nil {
             return socket.end("the server needs a password, but the URL has none (NOAUTH)", kind: .denied)
         }
@@ -172,9 +178,9 @@ extension RedisServerConnection {
         if command == "AUTH" || command == "SELECT" {
             return socket.end(words, kind: Reply.error(text).transientError == nil ? .denied : .turnedAway)
         }
-        // The name only helps people who read the list of connections. If it is refused, nothing is lost.
-        // An error in reply to PING also shows that the node is alive. If it cannot serve locks, its votes will
-        // show that.
+        // Other errors do not end the handshake: any reply shows that the node is alive, and an unusable node will fail
+        // the lock commands later. Report only the first error. Do not report cluster errors such as MOVED, or a
+        // failure to set the connection's name, which is only informational.
         guard opening?.firstError == nil, command != "CLIENT", !Reply.error(text).showsCluster else { return }
         opening?.firstError = words
         handler(.handshakeError(words))
@@ -194,7 +200,8 @@ extension RedisServerConnection {
                 if opening != nil {
                     readHandshake(reply)
                 } else if isListener {
-                    // A refusal would last as long as the connection. The next connection subscribes again.
+                    // Close the connection after a transient error, so that the next connection subscribes again. A
+                    // rejected subscription is not retried on the same connection.
                     if let text = reply.transientError { throw ReplyReader.ProtocolError(description: text) }
                     if let push = reply.push { pushes.append(keys.untagged(push)) }
                 } else {
@@ -218,7 +225,7 @@ extension RedisServerConnection {
         guard let opening, socket.wasOpen, kind == .unreachable else {
             return handler(.closed(reason: reason, kind: kind))
         }
-        // The node replied with an error and closed the connection, so the error is the reason.
+        // If the node replied with an error and then closed the connection, report that error as the reason.
         if let firstError = opening.firstError { return handler(.closed(reason: firstError, kind: .turnedAway)) }
         guard !connectors.hasWorked, address.tls == nil, case .tcp = address.endpoint else {
             return handler(.closed(reason: reason, kind: kind))
@@ -229,15 +236,16 @@ extension RedisServerConnection {
 }
 
 extension NodeAddress {
-    /// The command that signs in; nil without a password.
+    /// The `AUTH` command for this address; nil if there is no password.
     package var signIn: [String]? { password.map { ["AUTH"] + (user.map { [$0] } ?? []) + [$0] } }
 
-    /// The commands with which every connection begins.
+    /// The commands that start every connection: `AUTH` and `SELECT`, where needed.
     var sessionCommands: [[String]] {
         (signIn.map { [$0] } ?? []) + (database == 0 ? [] : [["SELECT", String(database)]])
     }
 
-    /// An error in reply to AUTH may quote the password.
+    /// Returns the error text, or just "refused" if the text contains the password. An error in reply to AUTH may quote
+    /// the password.
     func withoutPasswords(_ text: String) -> String {
         let isSecret = password.map { text.contains($0) || text.contains($0.printable) } ?? false
         return isSecret ? "refused" : text

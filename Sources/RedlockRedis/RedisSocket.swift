@@ -2,10 +2,11 @@ internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// The bytes of one connection to a server, from the DNS lookup to the end: TCP or a Unix socket, TLS, and the parser of replies.
+/// The I/O of one connection to a Redis server: the DNS lookup, the TCP or Unix socket, TLS, and the parsing of
+/// replies.
 ///
-/// Use it only on the event loop; it calls its handlers there. hiredis parses replies, but
-/// the socket is ours. The hiredis versions that distributions ship cannot set close-on-exec, try a second address or
+/// Use this class only on the event loop. The handlers are called there too. hiredis is used only to parse replies and
+/// not for the socket, because the versions that distributions ship cannot set close-on-exec, try a second address or
 /// suppress SIGPIPE.
 final class RedisSocket {
     typealias ReplyHandler = (ReplyReader) throws(ReplyReader.ProtocolError) -> Void
@@ -17,28 +18,29 @@ final class RedisSocket {
         case closed
     }
 
-    /// Most reads from one connection in one loop iteration, so that a node that floods us does not delay the others.
+    /// Maximum number of reads from one connection per loop iteration, so that a node that floods the client does not
+    /// delay the other nodes.
     private static let readsPerIteration = 4
 
     private let loop: EventLoop
     private let connectors: Connectors
     private let connector: Connector
-    /// Nil for a connection without TLS, and before the socket is connected.
+    /// The TLS layer; nil without TLS, and until the socket is connected.
     private var security: (any TransportSecurity)?
     private let reader: ReplyReader
-    /// They refer to the owner, and are dropped at the end of the connection.
+    /// The owner's callbacks. They retain the owner, so they are released when the connection ends.
     private var handlers: (replies: ReplyHandler, end: (String, Outage) -> Void)?
     private var phase = Phase.connecting
     private var race = AddressRace([])
-    /// The watch of each socket in the race.
+    /// The event loop registration of each socket that is still connecting.
     private var raceWatches: [Int32: EventLoop.WatchID] = [:]
     private var descriptor: Int32 = -1
     private var watch: EventLoop.WatchID?
     private var output: [UInt8] = []
-    /// Encrypted output, and messages of TLS itself.
+    /// Encrypted bytes that wait to be sent, including TLS protocol messages.
     private var sealed: [UInt8] = []
     private var waitsToWrite = false
-    /// Whether the server has accepted the connection, at any time.
+    /// Whether the connection was ever established, even if it has closed since.
     private(set) var wasOpen = false
     private var hasReceived = false
 
@@ -55,11 +57,11 @@ final class RedisSocket {
 
     var isClosed: Bool { if case .closed = phase { true } else { false } }
 
-    /// Connects, and sends what was written. A handler may be called before this returns.
+    /// Connects, and then sends any buffered bytes. A handler may be called before this method returns.
     ///
     /// - Parameters:
-    ///   - onReplies: Called when bytes have come. It takes all complete replies from the reader.
-    ///   - onEnd: Called once, with the reason, unless the owner closes the connection first.
+    ///   - onReplies: Called when bytes have been received. Must consume all complete replies from the reader.
+    ///   - onEnd: Called once, with the reason, when the connection ends, unless the owner closes the connection first.
     func open(onReplies: @escaping ReplyHandler, onEnd: @escaping (String, Outage) -> Void) {
         handlers = (onReplies, onEnd)
         connector.resolver.resolve { [self] outcome in
@@ -74,7 +76,7 @@ final class RedisSocket {
 
     /// Closes the connection without calling a handler.
     ///
-    /// - Parameter discardUnsent: Whether to drop bytes that have not left this machine, so that they never arrive.
+    /// - Parameter discardUnsent: Whether to discard bytes that have not left this machine, so that they never arrive.
     func close(discardUnsent: Bool = false) {
         guard !isClosed else { return }
         handlers = nil
@@ -88,12 +90,12 @@ final class RedisSocket {
         end("closed")
     }
 
-    /// Adds bytes, which ``flush()`` sends.
+    /// Buffers bytes until ``flush()``.
     func write(_ bytes: [UInt8]) {
         output += bytes
     }
 
-    /// Sends as many of the written bytes as the socket accepts. The rest is sent when the socket becomes writable.
+    /// Sends as many buffered bytes as the socket accepts. The rest is sent when the socket becomes writable.
     func flush() {
         if case .open = phase { send() }
     }
@@ -116,7 +118,8 @@ final class RedisSocket {
         if let number = send(&sealed) { handleSendError(number) }
     }
 
-    /// Returns an error number if the connection has failed.
+    /// Writes to the socket, and removes the sent bytes from `bytes`. Returns the `errno` value if the connection has
+    /// failed.
     private func send(_ bytes: inout [UInt8]) -> Int32? {
         guard !bytes.isEmpty else { return nil }
         let sent = unsafe bytes.withUnsafeBytes {
@@ -135,7 +138,7 @@ final class RedisSocket {
     }
 
     private func handleSendError(_ number: Int32) {
-        // A server that refuses a client sends the reason before it closes.
+        // Read before closing, because a server that rejects a client sends the reason before it disconnects.
         if wasOpen, !hasReceived { read() }
         end(describeError(number))
     }
@@ -155,7 +158,8 @@ extension RedisSocket {
         }
         guard let start = race.nextStart else { return }
         loop.perform(at: start) { [weak self] in
-            // A failure may have begun that address already.
+            // Do nothing if this timer is stale. `nextStart` has changed if a connection attempt failed in the
+            // meantime, because the next address was then tried immediately.
             if self?.race.nextStart == start { self?.dialNextAddress() }
         }
     }
@@ -185,7 +189,7 @@ extension RedisSocket {
         }
     }
 
-    /// Continues the TLS handshake, and sends what was written when it is complete.
+    /// Continues the TLS handshake. Once the handshake is complete, sends the buffered commands.
     private func secure() throws(TLSFailure) {
         guard let security else { return }
         if try security.handshake() {
@@ -221,7 +225,7 @@ extension RedisSocket {
             if count > 0 {
                 let bytes = unsafe UnsafeRawBufferPointer(rebasing: buffer[..<count])
                 if security == nil { unsafe parse(bytes) } else { unsafe unseal(bytes) }
-                // A short read has emptied the socket, so another call would find nothing.
+                // A short read means that the socket is drained, so skip the extra `recv`.
                 if count < buffer.count { return }
             } else if count == 0 {
                 return end("the node closed the connection")
@@ -237,16 +241,16 @@ extension RedisSocket {
         unsafe security.receive(bytes)
         do throws(TLSFailure) {
             if case .securing = phase { try secure() }
-            // The bytes may contain records, also right after the end of the handshake.
+            // Decrypt all complete TLS records. Some may have arrived together with the end of the handshake.
             while self.security != nil, try readSealed(security) {}
         } catch {
             return end(error)
         }
-        // TLS may have replies of its own to send, for example to a key update.
+        // Send any TLS protocol messages that the input has triggered, such as the response to a key update.
         send()
     }
 
-    /// Decrypts and parses one record. Returns false if more bytes are needed.
+    /// Decrypts and parses one TLS record. Returns false if more bytes are needed.
     private func readSealed(_ security: any TransportSecurity) throws(TLSFailure) -> Bool {
         if case .securing = phase { return false }
         let buffer = unsafe loop.plaintext
@@ -280,12 +284,12 @@ extension RedisSocket {
         end("TLS: \(failure)", kind: failure.kind == .other ? .turnedAway : .denied)
     }
 
-    /// Ends an attempt to connect that failed with this error number.
+    /// Ends a dial that failed with this `errno` value.
     private func end(_ number: Int32) {
         end(describeError(number), kind: number == ECONNREFUSED ? .refused : .unreachable)
     }
 
-    /// Ends the connection, and tells the owner why.
+    /// Closes the connection, and passes the reason to the `onEnd` handler.
     func end(_ reason: String, kind: Outage = .unreachable) {
         guard !isClosed else { return }
         endRace()

@@ -1,11 +1,11 @@
 package import RedlockCore
 package import RedlockIO
 
-/// Links to Redis nodes over TCP, TLS or Unix sockets.
+/// The transport for Redis nodes, over TCP, TLS or Unix sockets.
 package final class RedisTransport: Transport {
     package enum Purpose {
         case locks
-        /// Opening a link writes nothing.
+        /// The client only reads, so opening a connection must not write any key.
         case reading
     }
 
@@ -23,12 +23,12 @@ package final class RedisTransport: Transport {
     private let checksMarker: Bool
     private var sendBuffer: SendBuffer
     private var scripts = ScriptCache()
-    /// The nodes that do not share the bytes of the send buffer, because their keys have a hash tag.
+    /// The nodes that are clusters. Their commands bypass the shared send buffer, because their keys have a hash tag.
     private var clusters = NodeSet()
-    /// The nodes with bytes that were written past the send buffer.
+    /// The nodes with unflushed cluster commands or subscriptions, which bypass the send buffer.
     private var unflushed = NodeSet()
 
-    /// - Parameter checksMarker: Whether answers pass a ``MarkerCheck``.
+    /// - Parameter checksMarker: Whether to verify answers with a ``MarkerCheck``, which detects `FLUSHALL`.
     package init(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
         keys: KeySpace = KeySpace(), for purpose: Purpose = .locks, checksMarker: Bool = false
@@ -46,7 +46,8 @@ package final class RedisTransport: Transport {
         }
     }
 
-    /// Where the open link of a node has led; nil if it leads to the single server of the URL.
+    /// Returns the servers and key space that the Sentinel or cluster lookup found for the node's current connection;
+    /// nil for a single server.
     package func location(of node: Int) -> (servers: Servers, keys: KeySpace)? {
         guard let connection = nodes[node].connections.current, let servers = connection.servers,
             let keys = connection.serverConnection?.keys
@@ -93,7 +94,7 @@ package final class RedisTransport: Transport {
         nodes[node].connections.current?.serverConnection?.signInAgain(with: credentials)
     }
 
-    /// The address of a server, with the credentials that the node has now.
+    /// Returns the server's address with the node's current credentials.
     private func signingIn(_ server: NodeAddress, as node: Int) -> NodeAddress {
         var server = server
         server.user = nodes[node].address.user
@@ -101,7 +102,7 @@ package final class RedisTransport: Transport {
         return server
     }
 
-    /// Subscribes on the server that gets the commands.
+    /// Opens the subscription connection to the same server as the command connection.
     package func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) {
         let commands = nodes[node].connections.current?.serverConnection
         let server = signingIn(commands?.address ?? nodes[node].address, as: node)
@@ -141,9 +142,11 @@ package final class RedisTransport: Transport {
     }
 
     package func flush() {
-        // A failed write ends the connection, and the engine may then send more commands.
+        // Repeat until nothing is buffered: a failed write closes the connection, and the engine may react by sending
+        // more commands.
         while !sendBuffer.isEmpty || !unflushed.isEmpty {
-            // One check for exclusive access, and not two for each node.
+            // Use a local copy of the array for speed: Swift checks for exclusive access each time the property is
+            // read, which would be twice per node.
             let nodes = nodes
             let others = exchange(&unflushed, with: NodeSet())
             let written = sendBuffer.handOut { nodes[$0].connections.current?.serverConnection?.take($1, of: $2) }

@@ -1,20 +1,20 @@
 package import RedlockCore
 
-/// A reply of a Redis server, in the types of the protocol.
+/// A reply from a Redis server, as a RESP value.
 package enum Reply: Hashable, Sendable {
     case ok
-    /// Any other status, such as `PONG`.
+    /// A status other than `OK`, such as `PONG`.
     case status(String)
     case null
     case integer(Int64)
-    /// A message or an answer on a subscription connection.
+    /// A Pub/Sub message, or the acknowledgement of `SUBSCRIBE` or `UNSUBSCRIBE`.
     case push(Push)
-    /// A string that is not a status.
+    /// A bulk string.
     case text(String)
     case list([Reply])
     /// An error reply, which begins with its code: `OOM command not allowed …`.
     case error(String)
-    /// Anything else. No command of ours has such an answer. The text describes it.
+    /// A reply that none of this client's commands should produce, with a description.
     case unexpected(String)
 }
 
@@ -22,19 +22,21 @@ extension Reply {
     /// The placeholder for a string that is too long to be read.
     package static let tooLong = Reply.unexpected(NodeError.tooLong.text)
 
-    /// The text of an error that ends by itself. Redis 8 refuses a subscription while it has no free memory.
+    /// The message of a transient error; nil for other replies. For example, Redis 8 rejects a subscription while it is
+    /// out of memory.
     var transientError: String? {
         guard case .error(let text) = self else { return nil }
         return ["OOM", "BUSY", "LOADING", "MASTERDOWN"].contains(text.prefix { $0 != " " }) ? text : nil
     }
 
-    /// Whether it says that the user or the password is wrong, or lacks a permission.
+    /// Whether this is an authentication or permission error.
     var isDenial: Bool {
         guard case .error(let text) = self else { return false }
         return ["NOAUTH", "WRONGPASS", "NOPERM"].contains(text.prefix { $0 != " " })
     }
 
-    /// Whether this reply to INFO, HELLO or a command with a key comes from a member of a cluster.
+    /// Whether this reply shows that the server is a cluster member. Works for replies to INFO, HELLO and commands with
+    /// a key.
     package var showsCluster: Bool {
         switch self {
         case .text(let text): text.hasPrefix("# Server") && InfoText(text).mode == "cluster"
@@ -44,7 +46,7 @@ extension Reply {
         }
     }
 
-    /// The meaning of the reply on a subscription connection; nil if it has none.
+    /// The reply as an event on a subscription connection; nil if the reply is irrelevant there.
     var push: Push? {
         switch self {
         case .push(let push): push

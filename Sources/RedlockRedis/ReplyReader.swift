@@ -2,32 +2,34 @@ internal import CRedlockHiredis
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// Replies in the order of their commands.
+/// A source of replies, which delivers them in the order in which the commands were sent.
 protocol ReplySource {
-    /// Returns nil if the next reply has not come yet.
+    /// Returns the next reply, or nil if it has not been received yet.
     func next() throws(ReplyReader.ProtocolError) -> Reply?
 }
 
 /// Parses replies from a stream of bytes with hiredis, and limits their size.
 @safe package final class ReplyReader: ReplySource {
-    /// Most bytes of one reply on the wire. Expected replies are much shorter.
+    /// Maximum size of one encoded reply, in bytes. Expected replies are much shorter.
     package static let maximumReplyBytes = 65_536
-    /// Most elements of an array in a reply.
+    /// Maximum number of elements of an array in a reply.
     package static let maximumElements = 64
-    /// How deep arrays may be nested. hiredis 1.x has no limit, and frees arrays by recursion.
+    /// Maximum nesting depth of arrays. hiredis 1.x has no such limit, and frees arrays recursively.
     package static let maximumDepth = 7
 
-    /// Most bytes of a string that is skipped because it is too long: the longest that Redis stores.
+    /// Maximum size of a string that the reader can skip, in bytes. The reader skips oversized strings instead of
+    /// failing. The limit equals the longest string that Redis can store.
     package static let maximumSkippedBytes = 512 << 20
-    /// Most elements, and most bytes, of a page of `SCAN` or of the slots of a cluster.
+    /// Maximum number of elements, and maximum size in bytes, of a reply to `SCAN` or `CLUSTER SLOTS`.
     private static let maximumKeys = 16_384
     static let maximumPageBytes = 16 << 20
 
-    /// What the replies are.
+    /// The kind of replies to expect, which determines the size limits.
     package enum Content: Sendable {
-        /// Answers about locks, within the limits above.
+        /// Replies to lock commands, limited by `maximumReplyBytes` and `maximumElements`.
         case answers
-        /// Pages of `SCAN`, and the slots of a cluster. Each byte of a string becomes one scalar, because keys need not be UTF-8.
+        /// Large replies, such as those to `SCAN` and `CLUSTER SLOTS`. Each byte of a string is decoded as one Unicode
+        /// scalar, because keys need not be UTF-8.
         case keys
         /// Replies without limits. Only for tests, which start their own servers.
         case anything
@@ -37,7 +39,7 @@ protocol ReplySource {
         package var description: String
     }
 
-    /// The functions by which hiredis creates reply objects: a constant table of C functions.
+    /// The default callbacks with which hiredis creates reply objects: a constant table of C functions.
     private static let defaults: redisReplyObjectFunctions = {
         guard let reader = unsafe redisReaderCreate() else { preconditionFailure("out of memory") }
         defer { unsafe redisReaderFree(reader) }
@@ -47,7 +49,8 @@ protocol ReplySource {
     private var reader: UnsafeMutablePointer<redisReader>
     private let functions: UnsafeMutablePointer<redisReplyObjectFunctions>
     private let content: Content
-    /// The bytes of a skipped string that have not come yet; nil if none is skipped.
+    /// The number of bytes of an oversized string that are still to be received and discarded; nil if no string is
+    /// being skipped.
     private var bytesToSkip: Int?
     private var bytesSinceReply = 0
     private var hasReplied = false
@@ -58,7 +61,8 @@ protocol ReplySource {
         unsafe self.reader = unsafe reader
         unsafe functions = .allocate(capacity: 1)
         unsafe functions.initialize(to: Self.defaults)
-        // hiredis would allocate all the elements that the peer announces before the first has arrived.
+        // Check the size of an array before creating it. By default, hiredis allocates as many elements as the peer
+        // announces, before any of them has arrived.
         switch content {
         case .answers:
             unsafe functions.pointee.createArray = { task, count in
@@ -90,7 +94,7 @@ protocol ReplySource {
         return depth <= maximumDepth
     }
 
-    /// Adds bytes from the node.
+    /// Appends received bytes to the parser's input.
     package func feed(_ bytes: UnsafeRawBufferPointer) throws(ProtocolError) {
         var bytes = unsafe bytes
         if let count = bytesToSkip {
@@ -125,11 +129,13 @@ protocol ReplySource {
         return unsafe Reply(object.assumingMemoryBound(to: redisReply.self).pointee, content: content)
     }
 
-    /// Skips the incomplete reply if it is one string. Anybody can put a long value into a key, and to read it must not end the
-    /// connection that all locks share. The first reply of a connection is never such a value. Returns whether it skips the reply.
+    /// Starts discarding an oversized reply if it is a single string. Returns whether the reply is being discarded.
+    ///
+    /// Any client can store a huge value in a key, and reading that value must not close the connection that all locks
+    /// share. The first reply on a connection is never discarded, because it cannot be a stored value.
     private func skipString() -> Bool {
         guard hasReplied, let missing = missingBytesOfString() else { return false }
-        // hiredis cannot abandon a reply, so its reader is replaced.
+        // Replace the hiredis reader, because it cannot discard a partly parsed reply.
         guard let fresh = unsafe redisReaderCreate() else { return false }
         unsafe redisReaderFree(reader)
         unsafe reader = unsafe fresh
@@ -139,12 +145,14 @@ protocol ReplySource {
         return true
     }
 
-    /// How many bytes of `$LENGTH\r\nBYTES\r\n` have not arrived yet. Nil if the incomplete reply is not a string that Redis can store.
+    /// Returns the number of bytes that are still missing from a partly received string (`$LENGTH\r\nBYTES\r\n`).
+    /// Returns nil if the reply is not a string, or is longer than Redis allows.
     private func missingBytesOfString() -> Int? {
-        // hiredis has no function for the bytes that it has not parsed yet: they are `buf[pos..<len]`.
+        // Access the unparsed bytes, `buf[pos..<len]`, directly, because hiredis has no function for them.
         let unread = unsafe UnsafeRawBufferPointer(
             start: reader.pointee.buf + reader.pointee.pos, count: reader.pointee.len - reader.pointee.pos)
-        // hiredis consumes only the `$` of an incomplete string, but the whole header of an array.
+        // Check that the incomplete reply is a string. For a string, hiredis has consumed exactly one byte, the `$`.
+        // For an array, it has consumed the whole header.
         let consumed = bytesSinceReply - unread.count
         guard consumed == 1 else { return nil }
 
@@ -163,7 +171,7 @@ protocol ReplySource {
         let text = unsafe withUnsafeBytes(of: reader.pointee.errstr) {
             unsafe String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
         }
-        // hiredis reports this if `createArray` returns nil.
+        // hiredis reports "Out of memory" when our `createArray` callback rejects an array by returning nil.
         if text == "Out of memory" {
             return ProtocolError(
                 description: "array exceeds \(Self.maximumElements) elements or \(Self.maximumDepth) levels of nesting")
@@ -173,15 +181,15 @@ protocol ReplySource {
 }
 
 extension Reply {
-    /// Most bytes of an error that are quoted in messages, before characters are escaped.
+    /// Maximum number of bytes of an error reply to quote in a message, counted before escaping.
     private static let quotedBytes = 200
-    /// Longest word, in characters, that is dropped whole at the end of a shortened error.
+    /// Maximum number of characters that are removed from a truncated error message so that it ends with a whole word.
     private static let longestWord = 60
 
     fileprivate init(_ reply: redisReply, content: ReplyReader.Content) {
         switch unsafe reply.type {
         case REDIS_REPLY_STATUS:
-            // Every grant is an OK, which needs no escaping.
+            // Fast path for `OK`, the reply to every granted acquire, which needs no escaping.
             self = unsafe strcmp(reply.str, "OK") == 0 ? .ok : .status(Reply.text(reply))
         case REDIS_REPLY_INTEGER:
             self = unsafe .integer(reply.integer)
@@ -215,17 +223,18 @@ extension Reply {
         guard let start = unsafe reply.str else { return "" }
         let count = min(unsafe Int(reply.len), quotedBytes)
         let text = unsafe String(decoding: UnsafeRawBufferPointer(start: start, count: count), as: UTF8.self)
-        // Redis quotes the arguments of an unknown command, among them our owner IDs and passwords.
+        // Remove the arguments that Redis quotes for an unknown command, because they may include owner IDs and
+        // passwords.
         let whole = String(text[..<(text.firstRange(of: ", with args")?.lowerBound ?? text.endIndex)])
         guard unsafe Int(reply.len) > quotedBytes, whole.count == text.count else { return whole.printable }
-        // Cut at the end of a word. If the last word is too long, cut within it.
+        // Truncate at a word boundary, or inside the last word if that word is too long.
         let end = whole.suffix(longestWord).lastIndex(of: " ") ?? whole.index(before: whole.endIndex)
         return whole[..<end].printable + " …"
     }
 }
 
 extension Push {
-    /// A pushed message is an array of three: its kind, the channel, and the payload or a count.
+    /// Parses a Pub/Sub reply, which is an array of three elements: the kind, the channel, and the payload or a count.
     fileprivate init?(_ reply: redisReply) {
         guard unsafe reply.elements == 3, let elements = unsafe reply.element,
             let kind = unsafe Push.bytes(elements[0]), let channel = unsafe Push.bytes(elements[1])

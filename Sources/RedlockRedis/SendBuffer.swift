@@ -1,16 +1,17 @@
 internal import RedlockCore
 
-/// The bytes of the commands that are sent at the end of the loop iteration, gathered for each node.
+/// Buffers the encoded commands for each node until the end of the loop iteration.
 ///
-/// A command usually goes to all nodes, so nodes share their bytes while they are to get the same commands.
+/// A command is usually sent to all nodes, so nodes share one buffer (a *stream*) for as long as they receive the same
+/// commands.
 struct SendBuffer {
-    /// Nodes that are to get the same bytes.
+    /// A buffer shared by the nodes that receive the same commands.
     private struct Stream {
         var nodes = NodeSet()
         var bytes: [UInt8] = []
-        /// What the bytes ask, for the reader of the replies.
+        /// The commands in ``bytes``, which ``AnswerReader`` needs to interpret the replies.
         var expected: [AnswerReader.Expectation] = []
-        /// The last commands, which are not in ``bytes`` yet.
+        /// The most recent commands, which are collected for a batch and not yet encoded in ``bytes``.
         var batch = BatchScript()
 
         mutating func append(_ encoded: [UInt8], operation: Command.Operation) {
@@ -31,26 +32,28 @@ struct SendBuffer {
     }
 
     private var formatter: CommandFormatter
-    /// Each node is in at most one stream.
+    /// The buffers of the current loop iteration. Each node is in at most one stream.
     private var streams: [Stream] = []
-    /// Buffers that were handed out, kept for their capacity. There are as many as streams in one loop iteration: at most one
-    /// for each node.
+    /// Streams that have been flushed, kept to reuse their storage. The array never holds more streams than there are
+    /// nodes.
     private var spare: [Stream] = []
-    /// The nodes that have refused a ``BatchScript``. They never get another: a new connection begins with the releases that are owed, and
-    /// a batch script of them that fails would come after the next acquires.
+    /// The nodes that have rejected a ``BatchScript``. They are never sent another batch, even after a reconnect,
+    /// because a new connection begins with the pending releases. If a batch of those releases failed, they would be
+    /// resent and would arrive after newer acquires.
     var refusingBatches = NodeSet()
-    /// The nodes whose last command, a question for their clock, is in no stream yet. The engine asks them one by one. That would
-    /// split their stream, and each later command of the loop iteration would be formatted for each of them.
+    /// The nodes that still need a `TIME` command. The engine sends `TIME` to each node separately, but this buffer
+    /// collects the nodes and adds one command for all of them. That way the nodes keep sharing one buffer, and later
+    /// commands are encoded once instead of once per node.
     private var askedForClock = NodeSet()
 
-    /// See ``CommandFormatter/init(label:keys:)``.
+    /// Creates an empty buffer. The parameters are passed to ``CommandFormatter/init(label:keys:)``.
     init(label: String = "", keys: KeySpace = KeySpace()) {
         formatter = CommandFormatter(label: label, keys: keys)
     }
 
     var isEmpty: Bool { streams.isEmpty && askedForClock.isEmpty }
 
-    /// Adds a command. It is formatted once for all targets that get the same bytes.
+    /// Buffers a command. The command is encoded once for all targets that receive the same bytes.
     mutating func add(_ command: Command, for targets: NodeSet) {
         if case .ask(.clock) = command.operation, askedForClock.intersection(targets).isEmpty {
             askedForClock = askedForClock.union(targets)
@@ -73,8 +76,11 @@ struct SendBuffer {
         if !targets.isEmpty { append(formatter.format(command), operation: command.operation, for: targets) }
     }
 
-    /// Adds a command to the batch scripts of the streams that have only these nodes. Returns the other nodes. So the first command of a
-    /// loop iteration is written at once, and a single caller pays nothing for batch scripts.
+    /// Adds a command to the batch of each stream (shared buffer) whose nodes are all in `targets`. Returns the
+    /// remaining targets.
+    ///
+    /// No stream exists yet for the first command of a loop iteration, so that command is never batched. A single
+    /// caller therefore has no overhead from batching.
     private mutating func addToBatches(_ command: borrowing Command, form: BatchScript.Form, for targets: NodeSet)
         -> NodeSet
     {
@@ -87,7 +93,7 @@ struct SendBuffer {
         return others
     }
 
-    /// Appends the bytes to the stream of each target. Targets without a stream share a new one.
+    /// Appends the bytes to the stream of each target. Targets without a stream share a new stream.
     private mutating func append(_ encoded: [UInt8], operation: Command.Operation, for targets: NodeSet) {
         var withoutStream = targets
         for index in streams.indices where !streams[index].nodes.intersection(targets).isEmpty {
@@ -102,7 +108,7 @@ struct SendBuffer {
         streams[index].append(encoded, operation: operation)
     }
 
-    /// Moves some nodes of a stream to a new one, which begins with a copy of the bytes so far.
+    /// Moves some nodes of a stream to a new stream, which starts with a copy of the bytes buffered so far.
     private mutating func splitOff(_ nodes: NodeSet, fromStreamAt index: Int) {
         streams[index].nodes = streams[index].nodes.subtracting(nodes)
         let newIndex = addStream(for: nodes)
@@ -120,15 +126,16 @@ struct SendBuffer {
         return streams.count - 1
     }
 
-    /// Drops the bytes for a node. Call it when the node gets a new connection: bytes for the old one must not reach
-    /// the new one.
+    /// Discards the buffered commands of a node. Call this when the node gets a new connection, which must not receive
+    /// commands that were meant for the old connection.
     mutating func drop(_ node: Int) {
         askedForClock.remove(node)
         for index in streams.indices { streams[index].nodes.remove(node) }
         streams.removeAll { $0.nodes.isEmpty }
     }
 
-    /// Passes each node its bytes. Returns the nodes that got some.
+    /// Calls `take` with the buffered bytes of each node, and empties the buffer. Returns the nodes that had bytes to
+    /// send.
     mutating func handOut(_ take: (_ node: Int, _ bytes: [UInt8], [AnswerReader.Expectation]) -> Void) -> NodeSet {
         addClockQuestions()
         for index in streams.indices { streams[index].endBatch(&formatter) }

@@ -1,33 +1,35 @@
 package import RedlockCore
 internal import RedlockPlatform
 
-/// Reads ``ServerInfo`` from a server's replies to the questions of a handshake or a probe.
+/// Parses ``ServerInfo`` from a server's replies to a handshake or a probe (the periodic check of an open connection).
 ///
-/// Compatible servers and proxies leave out fields, and users may lack permissions. Such a fact is nil, and so is one that makes
-/// no sense.
+/// Redis-compatible servers and proxies omit some fields, and users may lack permissions. A value that is unavailable
+/// or invalid is nil.
 package enum ServerInfoReader {
-    /// The commands of a probe. Redis before 7.0 accepts one section of INFO at a time.
+    /// Returns the commands of a probe. INFO is sent once per section, because Redis before 7.0 accepts only one
+    /// section at a time.
     package static func probe(markerKey: [UInt8]) -> [[[UInt8]]] {
         [["INFO", "server"], ["INFO", "replication"], ["TIME"]].map(\.words) + [["GET"].words + [markerKey]]
     }
 
-    /// The commands of a handshake: those of a probe, and those whose answers matter only when a server is first met.
+    /// Returns the commands of a handshake: the commands of a probe, plus `INFO memory`, which is needed only when
+    /// connecting.
     package static func handshake(markerKey: [UInt8]) -> [[[UInt8]]] {
         probe(markerKey: markerKey) + [["INFO", "memory"].words]
     }
 
     package static let probeReplies = 4
-    /// The position of the record among the replies.
+    /// The index of the reply that contains the data-loss marker.
     static let markerReply = 3
 
-    /// The server cannot serve yet. Ask it again later.
+    /// The server cannot serve commands yet. Retry later.
     package struct NotReady: Error, Hashable {
         package enum Cause: Hashable, Sendable {
-            /// It is loading its data into memory.
+            /// The server is loading its data into memory.
             case loading
-            /// A script runs for so long that the server refuses all other commands.
+            /// The server is busy with a long-running script, and rejects all other commands.
             case script
-            /// The server or a proxy in front of it has a problem that may pass.
+            /// The server, or a proxy in front of it, has another problem that may be temporary.
             case other
         }
 
@@ -35,7 +37,8 @@ package enum ServerInfoReader {
         package let reason: String
     }
 
-    /// - Parameter replies: To a ``probe(markerKey:)`` or a ``handshake(markerKey:)``, in the same order.
+    /// - Parameter replies: The replies to the commands of ``probe(markerKey:)`` or ``handshake(markerKey:)``, in the
+    ///   same order.
     package static func handshake(_ replies: [Reply]) throws(NotReady) -> Handshake {
         var info = InfoText("")
         for case .text(let text) in replies.prefix(2) + replies.dropFirst(probeReplies) { info.add(text) }
@@ -45,7 +48,8 @@ package enum ServerInfoReader {
         var serverInfo = ServerInfo()
         for (command, reply) in zip(["INFO", "INFO", "TIME", "GET of the record"], replies) {
             guard case .error(let text) = reply else { continue }
-            // Other trouble with one command does not keep the server from granting locks.
+            // The server is not ready if it is loading data or running a long script, or if INFO has a transient error.
+            // After any other error the server can still grant locks, so continue.
             if let cause = transientCause(of: text), command == "INFO" || cause != .other {
                 throw NotReady(cause: cause, reason: "\(command): \(text)")
             }
@@ -69,12 +73,12 @@ package enum ServerInfoReader {
 }
 
 extension ServerInfoReader {
-    /// Returns why an error is temporary, or nil if it is permanent: forbidden by an ACL, a renamed command, or a proxy
-    /// without this command.
+    /// Returns the cause of a transient error, or nil for a permanent error, such as a command that is forbidden,
+    /// renamed or unsupported.
     ///
-    /// Proxies have their own texts, so only known words for temporary trouble count. After a temporary error the
-    /// server is asked again, because the reply may reveal a restart. After a permanent one it is not, or the node
-    /// would never vote.
+    /// After a transient error the query is retried, because its reply may reveal a restart. A permanent error is not
+    /// retried, because endless retries would keep the node from ever voting. Proxies have their own error messages,
+    /// which are treated as transient only if they contain a known phrase.
     private static func transientCause(of error: String) -> NotReady.Cause? {
         switch error.prefix(while: { $0 != " " }) {
         case "LOADING": return .loading
@@ -106,16 +110,22 @@ extension ServerInfoReader {
             serverInfo.hidden = serverInfo.hidden ?? "INFO lacks \(hasRole ? "run_id" : "role")"
             return
         }
-        // A promotion keeps the process. The second replication ID is then that of the former primary.
+        // Build the server's incarnation ID, which must change at every restart and every promotion. `run_id` changes
+        // only at a restart. So combine it with `master_replid2`, which changes at a promotion: it is set to the former
+        // primary's replication ID.
         let former = word(info["master_replid2"]).flatMap { $0.allSatisfy { $0 == "0" } ? nil : $0 }
-        // Redis forgets that ID when it has had no replica for an hour. That is no new incarnation.
+        // Redis clears `master_replid2` after an hour without replicas. That would change the server's incarnation ID,
+        // although no data was lost. So fall back to the ID that is stored in the data-loss marker, if that ID has the
+        // same `run_id`.
         let recorded = serverInfo.marker.flatMap { DataLossMarker($0)?.incarnation }.flatMap {
             $0.hasPrefix("\(process)/") ? $0 : nil
         }
         serverInfo.incarnation = former.map { "\(process)/\($0)" } ?? recorded ?? process
     }
 
-    /// A promoted replica leaves the list at once. One that is cut off stays `online`, but its lag passes 1 s.
+    /// Counts the server's online replicas: a replica is following if its lag is at most 1 s, and lagging otherwise. A
+    /// replica behind a network partition counts as lagging, because it stays `online`. A promoted replica is not
+    /// counted, because it disappears from INFO at once.
     private static func replicas(_ info: InfoText) -> ServerInfo.Replicas? {
         guard let count = info["connected_slaves"].flatMap({ UInt8($0) }) else { return nil }
         let online = (0..<count).compactMap { info["slave\($0)"]?.split(separator: ",") }.filter {
@@ -125,7 +135,8 @@ extension ServerInfoReader {
         return ServerInfo.Replicas(following: following, lagging: online.count - following)
     }
 
-    /// An ID that fits into a record: 1 to 128 visible ASCII characters. Those of Redis have 40.
+    /// Returns the text if it is an ID that fits in the data-loss marker: 1 to 128 visible ASCII characters. Redis IDs
+    /// have 40 characters.
     private static func word(_ text: Substring?) -> String? {
         guard let text, (1...128).contains(text.utf8.count), text.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) else {
             return nil
@@ -147,8 +158,8 @@ extension ServerInfoReader {
 // MARK: - Turned away
 
 extension Reply {
-    /// Whether the server refuses the client before any command, and then closes the connection: protected mode, or too
-    /// many clients.
+    /// Whether this error means that the server rejects the client and closes the connection, because of protected mode
+    /// or too many clients.
     package var turnsAway: Bool {
         guard case .error(let text) = self else { return false }
         return text.hasPrefix("DENIED") || text.hasPrefix("ERR max number of clients")

@@ -1,5 +1,5 @@
 extension Sequence<UInt8> {
-    /// FNV-1a with 64 bits.
+    /// The 64-bit FNV-1a hash of the bytes.
     var digest: UInt64 { reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 } }
 
     var hexadecimal: String {

@@ -1,4 +1,4 @@
-/// Passes strings as C has them: an array of pointers, with a null at the end.
+/// Calls `body` with the strings as a null-terminated array of C strings.
 func withCStrings<Result>(
     _ strings: [String], _ body: (UnsafePointer<UnsafePointer<CChar>?>) -> Result
 ) -> Result {

@@ -1,16 +1,17 @@
-/// When a client deletes the rows of locks that have ended, and where in the table.
+/// Schedules clean-ups, which delete the rows of released and expired locks. Each clean-up scans one page of the table.
 ///
-/// Each client reads rows twice as fast as it may add them, so the clean-up keeps up with any rate of locks.
+/// Each client scans rows twice as fast as it can insert them, so the clean-up keeps up with any rate of locks.
 struct Cleaning {
-    /// Rows that one clean-up reads.
+    /// The number of rows that one clean-up scans.
     static let pageRows = 500
     /// The time between two clean-ups of a client that acquires few locks, in nanoseconds.
     static let interval: Int64 = 1_000_000_000
 
-    /// The server ends a clean-up after so many milliseconds, because commands wait behind it. While an old transaction is open, the
-    /// server keeps the rows that were deleted, and a page may lie behind millions of them.
+    /// The statement timeout of a clean-up. The timeout is short, because lock commands wait until the clean-up ends.
+    /// Without a timeout, a scan could take long: while an old transaction is open, the server may have to skip
+    /// millions of deleted rows.
     static let longestMilliseconds = 100
-    /// The time after a clean-up that failed, in nanoseconds.
+    /// The delay before a failed clean-up is retried, in nanoseconds.
     static let retryDelay: Int64 = 5_000_000_000
 
     /// The key after which the next page begins, as hexadecimal digits; nil before the first write.
@@ -19,17 +20,20 @@ struct Cleaning {
     private var due = Int64.min
     private var retryAt = Int64.min
 
-    /// Counts a command that may add a row.
+    /// Records a command that may insert a row.
     mutating func recordWrite(_ key: [UInt8]) {
-        // The limit prevents a burst of clean-ups after a pause.
+        // Cap `writes` at one page. Clean-ups run without a break while `writes` is high, so a large backlog would
+        // cause a burst of them.
         writes = min(writes + 1, Self.pageRows)
-        // A short process cleans one page only. The rows of its predecessors are near its own key, or before it.
+        // Start the first scan at a random prefix of this key. A short-lived process cleans only one page, and should
+        // clean the rows that its earlier runs left behind. Those rows sort near this key or before it, as the prefix
+        // does.
         if cursor == nil { cursor = key.prefix(Int.random(in: 0...key.count)).hexadecimal }
     }
 
-    /// Returns the cursor of a clean-up that is to begin now; nil if none is due.
+    /// Starts a clean-up if one is due, and returns its cursor. Returns nil if no clean-up is due.
     ///
-    /// - Parameter isIdle: Whether no command waits.
+    /// - Parameter isIdle: Whether no commands are waiting to be sent.
     mutating func begin(isIdle: Bool, at now: Int64) -> String? {
         let isBehind = writes >= Self.pageRows / 2
         let isDueWhileIdle = writes > 0 && isIdle && now >= due
@@ -39,7 +43,9 @@ struct Cleaning {
         return cursor
     }
 
-    /// - Parameter last: The last key of the page; nil if the page was empty.
+    /// Advances the cursor after a successful clean-up.
+    ///
+    /// - Parameter last: The last key of the page; nil if the page was empty, which restarts the scan at the first key.
     mutating func end(at last: String?) { cursor = last ?? "" }
 
     mutating func fail(at now: Int64) { retryAt = now + Self.retryDelay }

@@ -1,21 +1,27 @@
 internal import RedlockCore
 
-/// Commands that are carried out in one transaction, with one commit for all.
+/// Commands that run in one transaction and share one commit.
 ///
-/// If the transaction fails, it is tried again without the command that failed, so that each command gets an answer of its own.
+/// If a command makes the transaction fail, the transaction is retried without that command, so that each command gets
+/// its own reply.
 struct SQLBatch {
-    /// How often a transaction is repeated that failed for a transient reason, before its statement counts as failed. Also how often a
-    /// command is repeated that met a concurrently modified key, before the key counts as held, and how often releases wait for a row again.
+    /// The maximum number of retries. The limit applies separately to three cases:
+    ///
+    /// - A transaction fails with a transient error. After the last retry, the failing command gets the error.
+    /// - A command finds its key being modified concurrently. After the last retry, the key is treated as held.
+    /// - A release times out while waiting for a row lock.
     static let repetitions = 3
 
     private var plans: [SQLCommandPlan]
     private var answers: [Answer?]
-    /// Commands without an answer, sorted by key. Commands with the same key keep their order: a release follows its acquire.
+    /// The indices of the commands that have no reply yet, sorted by key. Commands with the same key keep their order,
+    /// so a release runs after its acquire.
     private var open: [Int]
     private var repetitionsLeft = repetitions
     private var followUpsLeft = repetitions
     private var waitsLeft = repetitions
-    /// False after a failure, because a statement for several commands does not say which of them failed.
+    /// Whether several commands may be combined into one statement. False after a failure, because the error of a
+    /// combined statement does not show which command failed.
     private var mayJoinStatements = true
 
     init(_ plans: [SQLCommandPlan]) {
@@ -29,7 +35,7 @@ struct SQLBatch {
         plan()
     }
 
-    /// The statements of the transaction that is to be made next.
+    /// The statements of the next transaction.
     private(set) var statements: [SQLStatement] = []
 
     private mutating func plan() {
@@ -37,12 +43,12 @@ struct SQLBatch {
         if mayJoinStatements { statements = statements.joined }
     }
 
-    /// All answers, in the order of the commands; nil while one is missing.
+    /// The replies, in the order of the commands; nil until every command has a reply.
     var result: [Answer]? {
         open.isEmpty ? answers.compactMap { $0 } : nil
     }
 
-    /// The transaction was committed.
+    /// Handles the results of a committed transaction.
     mutating func recordSuccess(_ results: [SQLResult]) {
         defer { plan() }
         var rest = zip(statements, results).flatMap { $0.split($1) }[...]
@@ -51,7 +57,8 @@ struct SQLBatch {
             let plan = plans[index]
             let own = Array(rest.prefix(plan.statements.count))
             rest = rest.dropFirst(own.count)
-            // If the release of the same key has been carried out already, nobody would release the key again.
+            // Retry a command (with its `followUp`) only if it is the batch's last command on its key. Otherwise a
+            // retried acquire could run after its own release, and the key would never be released.
             let isLast = position + 1 == open.count || plans[open[position + 1]].key != plan.key
             if followUpsLeft > 0, isLast, let followUp = plan.followUp(own) {
                 plans[index] = followUp
@@ -64,7 +71,7 @@ struct SQLBatch {
         followUpsLeft -= 1
     }
 
-    /// The transaction was rolled back: nothing of it was done.
+    /// Handles a transaction that was rolled back, and so had no effect.
     mutating func recordFailure(_ failure: SQLFailure) {
         defer { plan() }
         mayJoinStatements = false
@@ -78,7 +85,8 @@ struct SQLBatch {
             open = []
             return
         }
-        // The client repeats other commands itself, but the key of a release that fails would stay until it expires.
+        // Retry a release that timed out on a row lock, because otherwise the key would stay held until it expires.
+        // Other commands need no retry here, because the client sends them again.
         if failure.scope == .briefWait, plans[open[position]].isRelease, waitsLeft > 0 {
             waitsLeft -= 1
             return
@@ -87,7 +95,7 @@ struct SQLBatch {
         repetitionsLeft = Self.repetitions
     }
 
-    /// Which open command a statement belongs to.
+    /// Returns the position in `open` of the command that a statement belongs to.
     private func position(of statement: Int) -> Int? {
         var end = 0
         return open.firstIndex { index in

@@ -1,6 +1,7 @@
 internal import RedlockCore
 
-/// An acquire without contention, or a release. A server does many of them in one statement at a fraction of the cost.
+/// An uncontended acquire or a release. Many such changes can be combined into one statement, which is much cheaper for
+/// the server.
 struct SQLChange: Hashable, Sendable {
     var key: [UInt8]
     var ownerID: OwnerID
@@ -10,7 +11,7 @@ struct SQLChange: Hashable, Sendable {
 
     var isAcquire: Bool { milliseconds > 0 }
 
-    /// Nil for any other statement.
+    /// Returns nil unless the statement is an uncontended acquire or a release.
     init?(_ statement: SQLStatement) {
         switch statement {
         case .acquire(let key, let ownerID, let milliseconds, let label, isContended: false):
@@ -28,7 +29,8 @@ struct SQLChange: Hashable, Sendable {
 }
 
 extension [SQLStatement] {
-    /// The same statements, with neighbours joined. The order stays, because it keeps clients from deadlocks.
+    /// The statements, with consecutive uncontended acquires and releases combined into one. The order is preserved,
+    /// because a consistent key order prevents deadlocks between clients.
     var joined: [SQLStatement] {
         var joined: [SQLStatement] = []
         var start = 0
@@ -47,7 +49,7 @@ extension [SQLStatement] {
 }
 
 extension SQLStatement {
-    /// The results of the statements that this one stands for.
+    /// Splits the result of a combined statement into one result for each original statement.
     func split(_ result: SQLResult) -> [SQLResult] {
         guard case .together(let changes) = self else { return [result] }
         var rows: [String?: ArraySlice<String?>] = [:]

@@ -1,28 +1,32 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// How a SQL server carries out one command: statements of one transaction, and what their results mean.
+/// The SQL statements that implement one command, and the function that turns their results into a reply. The
+/// statements run in one transaction.
 struct SQLCommandPlan: Sendable {
-    /// Scripts are carried out in the order of their keys, so that two clients rarely wait for each other.
+    /// The command's key. A batch runs its command plans in key order, so that two clients rarely wait for each other.
     var key: [UInt8] = []
     var statements: [SQLStatement] = []
-    /// Makes the answer from the results, one for each statement.
+    /// Builds the reply from the results, one for each statement.
     var answer: @Sendable ([SQLResult]) -> Answer
-    /// Returns the script that has to follow if the results decide nothing; nil if they do. Another client may have been taking
-    /// the key, or deleting its row. A moment later it is known what became of it.
+    /// Returns a plan for a second try, or nil if the results already decide the reply. A second try is needed if, for
+    /// example, another client was acquiring the key or deleting its row at the same moment.
     var followUp: @Sendable ([SQLResult]) -> SQLCommandPlan? = { _ in nil }
-    /// The key that it may add a row for; nil if it adds none.
+    /// The key for which this plan may insert a row; nil if the plan inserts no row.
     var newKey: [UInt8]?
     var isRelease = false
 
-    /// The milliseconds that are reported as left of a key that another client is acquiring. Few, so that a waiter retries soon.
+    /// The remaining time, in milliseconds, that is reported for a key that another client is acquiring. The time is
+    /// short so that a waiter retries soon.
     private static let undecidedTime: Int64 = 5
     /// The lifetime of a row without an expiry, in milliseconds: 200 years.
     private static let endlessTime: Int64 = 200 * 365 * 86_400_000
 }
 
 extension SQLCommandPlan {
-    /// - Parameter label: Names this client as the holder of the locks that it acquires.
+    /// Creates the plan for a command.
+    ///
+    /// - Parameter label: The holder name to store with the locks that this client acquires.
     init(_ command: Command, of store: Capabilities, label: String = "") {
         if let refusal = store.refusal(of: command) {
             self.init { _ in refusal }
@@ -54,7 +58,8 @@ extension SQLCommandPlan {
         let state = SQLStatement.state(key: key)
         switch verb {
         case .acquire(let milliseconds, .plain):
-            // Most keys are free, and one statement takes them. Only a refusal needs to know more.
+            // Try the cheap single statement first, because most keys are free. Only a refusal needs the follow-up,
+            // which also reads the key.
             let acquire = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: false)
             self.init(key, statements: [acquire]) { $0[0].isTaken ? .granted : .refused() }
@@ -81,7 +86,9 @@ extension SQLCommandPlan {
             self.init(
                 extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [acquire], ifAbsent: .refused())
         case .release(.nothing):
-            // While another process with the same ticket commits an extension, the key may look expired.
+            // If another process may share the lease (through a lease ticket), `free` is not enough. While that process
+            // commits a renewal, the key may look expired, and `free` skips an expired key. So also run `clear`, which
+            // removes the owner ID even from an expired key.
             let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
             self.init(key, statements: [.free(key: key, ownerID: ownerID)] + last) {
                 $0[0].changed > 0 ? .released : .missing
@@ -119,10 +126,12 @@ extension SQLCommandPlan {
         }
     }
 
-    /// That the key is ours afterwards does not show that it was extended. The update may have seen it expired, while another
-    /// process with the same ticket was still committing an extension. Then the script is repeated.
+    /// Creates a plan that extends a key.
     ///
-    /// - Parameter absent: The answer if there is no key.
+    /// If another process shares the lease and is committing a renewal, the key may briefly look expired, and the
+    /// update changes nothing. So the plan retries if the key still has this owner ID but was not extended.
+    ///
+    /// - Parameter absent: The reply if the key does not exist.
     private init(
         extending key: [UInt8], ownerID: OwnerID, milliseconds: Int64, after first: [SQLStatement],
         ifAbsent absent: Answer
@@ -132,7 +141,8 @@ extension SQLCommandPlan {
             guard let state = KeyState(results[first.count + 1]) else { return absent }
             guard state.owner == ownerID else { return .refused() }
             if results.prefix(first.count).contains(where: \.isTaken) { return .repaired }
-            // MariaDB counts no row that lasts long enough already.
+            // No changed row can still mean success: if the key already lasts longer than requested, MariaDB reports no
+            // change.
             return results[first.count].changed > 0 || state.milliseconds > milliseconds ? .granted : nil
         }
         self.init(key, statements: first + [extend, .state(key: key)]) {
@@ -164,14 +174,15 @@ extension SQLCommandPlan {
         self.init(key: key, statements: statements, answer: answer)
     }
 
-    /// Reads only the holder of a key, and its remaining time.
+    /// Returns a plan that reads only the holder and the remaining time of a key.
     static func holder(of key: [UInt8]) -> SQLCommandPlan {
         SQLCommandPlan(key, statements: [.holder(key: key)]) { .key(report($0[0])) }
     }
 
     static let serverInfo = SQLCommandPlan(statements: [.serverInfo]) { .identity(Handshake(serverInfo: $0[0].row)) }
 
-    /// A subscription to the channel of a key, or its end. ``ConnectionEvent/ofListener`` reads the answer.
+    /// Returns a plan that subscribes to a key's channel, or unsubscribes. ``ConnectionEvent/ofListener`` converts the
+    /// reply into a push.
     static func subscription(_ isWanted: Bool, to key: [UInt8]) -> SQLCommandPlan {
         SQLCommandPlan(statements: [isWanted ? .subscribe(key: key) : .unsubscribe(key: key)]) { _ in
             isWanted ? .granted : .missing
@@ -184,7 +195,8 @@ extension SQLCommandPlan {
 }
 
 extension ConnectionEvent {
-    /// The event with pushes instead of the answers to subscriptions.
+    /// This event, converted for a subscription connection: replies to subscribe and unsubscribe commands become
+    /// pushes.
     var ofListener: ConnectionEvent {
         guard case .answers(let answers) = self else { return self }
         return .pushes(

@@ -1,34 +1,37 @@
 internal import RedlockCore
 
-/// One connection to a SQL server, made with the client library of its store. It works on the event loop, and calls its
-/// handler there.
+/// One connection to a SQL server, implemented with that server's client library. The connection runs on the event
+/// loop, and calls its handler there.
 protocol SQLConnection: AnyObject {
     func open()
 
-    /// Carries statements out in one transaction. Call it when the connection is open, and again after its outcome.
+    /// Runs statements in one transaction. The connection must be open. Wait for a transaction's outcome before
+    /// starting the next, except just before closing.
     func run(_ statements: [SQLStatement])
 
-    /// Whether it can subscribe to keys. Known when it is open.
+    /// Whether the connection supports subscriptions. Valid once the connection is open.
     var canListen: Bool { get }
 
-    /// When the name lookup had ended, on the `BootClock`. Known when it is open.
+    /// The time at which the DNS lookup finished, on the `BootClock`. Valid once the connection is open.
     var resolvedAt: Int64? { get }
 
-    /// Ends it without an event.
+    /// Closes the connection without calling the handler.
     ///
-    /// - Parameter discardUnsent: Whether to drop what has not left this machine, and not to send it later.
+    /// - Parameter discardUnsent: Whether to discard data that has not left this machine yet, so that the server never
+    ///   receives it.
     func close(discardUnsent: Bool)
 }
 
 enum SQLEvent {
-    /// The server accepted the client, and knows its statements.
+    /// The server has accepted the client, and the connection is ready for transactions.
     case opened
-    /// The transaction was committed. `server` names the server that did it, if a proxy may have chosen another one than before.
+    /// The transaction was committed. `server` identifies the server that ran it, and is set if a proxy could have
+    /// switched servers.
     case committed([SQLResult], server: SQLResult? = nil)
     /// The transaction was rolled back.
     case rolledBack(SQLFailure)
     /// A message for the subscribers of the key.
     case message(key: [UInt8], payload: [UInt8])
-    /// The connection is over. Nothing follows.
+    /// The connection is closed. No more events follow.
     case closed(reason: String, kind: Outage)
 }

@@ -1,7 +1,7 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Why a connection was not made, or ended.
+/// The reason why a connection could not be opened, or was lost.
 struct DialFailure: Error, Hashable {
     let reason: String
     let kind: Outage
@@ -12,15 +12,17 @@ struct DialFailure: Error, Hashable {
     }
 }
 
-/// How long a host may take to accept the TCP connection, in milliseconds. It is shorter than a whole dial, so that a holder does not
-/// wait for a dead host while the quarantine of its successor runs out.
+/// The timeout of the TCP connect, in milliseconds. This is shorter than the timeout for opening the whole connection,
+/// so that a holder gives up on a dead primary quickly. The holder must reach the new primary before that server's
+/// quarantine ends. After that, other clients can acquire the lock.
 let tcpConnectTimeout: Int32 = 2_000
 
-/// Connects to one server on another thread: the client libraries block while they look up names and read files.
+/// Connects to one server on a background thread, because the client libraries block on DNS lookups and file reads.
 final class SQLConnector<Handle> {
     typealias Outcome = Result<Handle, DialFailure>
 
-    /// A dial cannot be interrupted, so its thread may outlive it. More dials fail at once.
+    /// The maximum number of dial threads; further dials fail immediately. Threads can accumulate, because a dial
+    /// cannot be interrupted when its caller gives up.
     private static var threads: Int { 8 }
 
     private let loop: EventLoop
@@ -32,7 +34,8 @@ final class SQLConnector<Handle> {
         self.connect = connect
     }
 
-    /// Answers on the event loop, even if the caller has given up. At the limit of threads, it answers before it returns.
+    /// Starts a dial, and calls `answer` on the event loop even if the caller has given up. If the thread limit is
+    /// reached, `answer` is called synchronously with a failure.
     func dial(_ address: NodeAddress, _ answer: @escaping (Outcome) -> Void) {
         guard running < Self.threads else {
             return answer(.failure(DialFailure("\(running) earlier connection attempts are still pending")))

@@ -1,29 +1,32 @@
 package import RedlockCore
 package import RedlockIO
 
-/// Deletes old fencing counters of a SQL node. It blocks.
+/// Deletes old fencing counters from a SQL node, using blocking calls.
 package enum SQLCounters {
     package struct Report: Hashable, Sendable {
-        /// The table's low-water mark; in a dry run, the low-water mark that it would get.
+        /// The table's low-water mark (the counter value for keys that have no counter). A dry run reports the value
+        /// that a real run would set.
         package var lowWaterMark: Int64
         package var counters: Int64 = 0
         package var deleted: Int64 = 0
     }
 
-    /// Raises the low-water mark to the cutoff, and deletes the counters up to it. Each page is a transaction, because a row that is being
-    /// deleted cannot be taken. A row that another transaction has locked stays.
+    /// Raises the low-water mark to the cutoff, and deletes the counters up to that value. Rows that another
+    /// transaction has locked are skipped. Each page of rows is a separate, short transaction, because a deletion
+    /// blocks acquires of its keys until the commit.
     ///
     /// - Parameters:
-    ///   - cutoff: In microseconds since 1970.
-    ///   - age: The least distance between the cutoff and the server's own clock.
-    ///   - prefix: Only counters of locks whose keys have this prefix.
-    ///   - isDry: Whether nothing is changed, and the counters are only counted.
+    ///   - cutoff: The highest counter to delete, as microseconds since 1970.
+    ///   - age: The minimum age of a deleted counter, by the server's clock. Newer counters are kept even if they are
+    ///     below `cutoff`.
+    ///   - prefix: The key prefix of the locks whose counters are deleted.
+    ///   - isDry: Whether to only count the counters, and change nothing.
     ///   - progress: Called after each page.
     package static func forget(
         upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, prefix: [UInt8], isDry: Bool,
         progress: (Report) -> Void
     ) throws(SQLTable.Failure) {
-        // A write to a replica would break its replication.
+        // Require the primary, because a write to a replica would break its replication.
         try SQLTable.checkPrimary(at: address)
         let table = try SQLTable.open(address)
         let versionRow = try table.run("SELECT (\(table.clock)), number FROM \(table.name) WHERE resource = ''")

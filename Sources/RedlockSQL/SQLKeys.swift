@@ -1,10 +1,10 @@
 package import RedlockIO
 
-/// Lists the keys of a SQL node. It blocks, and changes nothing.
+/// Lists the keys of a SQL node, using blocking, read-only calls.
 package enum SQLKeys {
     private static let pageRows = 1_000
 
-    /// Passes the unexpired keys with this prefix to `receive`, page by page, until that returns false.
+    /// Passes the unexpired keys with this prefix to `receive`, page by page. Stops early if `receive` returns false.
     package static func scan(at address: NodeAddress, prefix: [UInt8], receive: ([[UInt8]]) -> Bool) throws(SQLTable
         .Failure)
     {

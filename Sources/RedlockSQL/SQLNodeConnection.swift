@@ -1,14 +1,16 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// The link to one SQL node, for commands or for subscriptions. Commands that arrive during a transaction form the next one.
+/// A connection to one SQL node, for commands or for subscriptions. Commands that arrive during a transaction are
+/// batched into the next transaction.
 final class SQLNodeConnection {
-    /// Commands of one transaction. More wait for the next, so that rows are not locked for long.
+    /// The maximum number of commands in one transaction, so that rows are not locked for long. Further commands wait
+    /// for the next transaction.
     static let commandsPerBatch = 256
 
     private enum Phase {
         case connecting
-        /// Waiting for what the server says about itself.
+        /// Waiting for the server info.
         case handshake
         case idle
         case busy(SQLBatch)
@@ -22,11 +24,11 @@ final class SQLNodeConnection {
     private let dialledAt = BootClock.nanoseconds
     private var phase = Phase.connecting
     private var queue: [SQLCommandPlan] = []
-    /// The server that was identified.
+    /// The identity of the server that ran the handshake.
     private var server: SQLResult?
     private var cleaning = Cleaning()
 
-    /// - Parameter connect: Makes the connection, which passes its events to this function.
+    /// - Parameter connect: Creates the underlying connection, given the callback for that connection's events.
     init(
         loop: EventLoop,
         by connect: (@escaping (SQLEvent) -> Void) -> any SQLConnection,
@@ -39,7 +41,7 @@ final class SQLNodeConnection {
         relay.owner = self
     }
 
-    /// Lets the connection call the link without keeping it alive.
+    /// A weak reference through which the underlying connection delivers events without a retain cycle.
     private final class Relay {
         weak var owner: SQLNodeConnection?
     }
@@ -49,9 +51,11 @@ final class SQLNodeConnection {
     func open() { connection.open() }
 
     func close(discardUnsent: Bool) {
-        // Before the transaction, because a fast server may end it at once.
+        // Set the phase first, so that later events are ignored. The call to `run` below may deliver its result
+        // synchronously if the server is fast.
         phase = .closed
-        // Usually these are releases of a client that shuts down.
+        // Try to send the commands that are still queued. Usually they are the releases of a client that is shutting
+        // down.
         if !discardUnsent, !queue.isEmpty { connection.run(SQLBatch(queue).statements) }
         connection.close(discardUnsent: discardUnsent)
     }
@@ -65,9 +69,9 @@ final class SQLNodeConnection {
 
     var hasWork: Bool { if case .idle = phase { !queue.isEmpty } else { false } }
 
-    /// Begins a transaction with what was taken, unless one is under way.
+    /// Starts a transaction with the queued commands, unless a transaction is already in flight.
     func flush() {
-        // A fast server ends a transaction at once.
+        // Loop, because with a fast server a transaction can finish synchronously.
         while case .idle = phase {
             if let position = cleaning.begin(isIdle: queue.isEmpty, at: time.nanoseconds) {
                 phase = .cleaning
@@ -89,7 +93,7 @@ final class SQLNodeConnection {
 
     private func run(_ batch: SQLBatch) {
         var batch = batch
-        // Commands that need no statement, or that have failed.
+        // There is nothing to send if the remaining commands need no statement, or if all commands have failed.
         if batch.statements.isEmpty { batch.recordSuccess([]) }
         if let answers = batch.result {
             phase = .idle
@@ -107,7 +111,8 @@ final class SQLNodeConnection {
             phase = .handshake
             connection.run([.serverInfo])
         case (.committed(_, let server), _) where isAnotherServer(server):
-            // Its answers must not count: nothing is known about that server.
+            // Close the connection and discard the results. They come from a server that this client has not checked in
+            // a handshake.
             end("a proxy has routed the connection to another server", kind: .unreachable)
         case (.committed(let results, let server), .handshake):
             self.server = server
@@ -119,7 +124,8 @@ final class SQLNodeConnection {
             batch.recordSuccess(results)
             run(batch)
         case (.rolledBack(let failure), .busy(var batch)):
-            // The table may have moved, and only a new connection finds it.
+            // Reconnect if the server info query fails: the table may have moved, and only a new connection would find
+            // it.
             if failure.scope == .server, let position = failure.statement,
                 batch.statements.dropFirst(position).first == .serverInfo
             {
@@ -143,7 +149,7 @@ final class SQLNodeConnection {
         }
     }
 
-    /// Whether a transaction ran on another server than the handshake did.
+    /// Whether a transaction ran on a different server than the handshake.
     private func isAnotherServer(_ other: SQLResult?) -> Bool { server != nil && other != server }
 
     private func handleHandshake(_ handshake: Handshake) {

@@ -1,35 +1,36 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Notices releases without a subscription: it polls the keys that this client waits for, and passes
-/// on what other stores would have sent.
+/// Emulates subscriptions where the server cannot provide them: polls the keys that this client waits for, and reports
+/// each release as a push.
 final class SQLPoller {
-    /// The time from one read to the next, in nanoseconds.
+    /// The polling interval, in nanoseconds.
     static let interval: Int64 = 100_000_000
-    /// Keys that one client reads on one node. More are refused, and their waiters retry on a timer.
+    /// The maximum number of keys that one client polls on one node. Further subscriptions are refused, and their
+    /// waiters retry on a timer.
     static let keys = 100
 
     private struct Key {
         let name: [UInt8]
         let isRefused: Bool
-        /// Nil until the subscription is answered.
+        /// Whether the key was held at the last poll; nil until the first poll, which also confirms the subscription.
         var isHeld: Bool?
         var isWanted = true
     }
 
     private let handler: (ConnectionEvent) -> Void
-    /// In the order of the subscriptions, because they are answered in this order.
+    /// The polled keys, in subscription order, because subscriptions must be confirmed in that order.
     private var keys: [Key] = []
-    /// The indices of the keys that are being read.
+    /// The indices of the keys whose reads are in flight.
     private var unanswered = 0..<0
     private var nextRead: Int64 = 0
 
-    /// - Parameter handler: Gets the events of the link, with pushes instead of the answers.
+    /// - Parameter handler: Receives the connection's events, with the replies to polls converted into pushes.
     init(handler: @escaping (ConnectionEvent) -> Void) {
         self.handler = handler
     }
 
-    /// When ``questions(at:)`` has more to ask; nil for never.
+    /// The time of the next poll; nil if there are no keys or a poll is in flight.
     var deadline: Int64? { unanswered.isEmpty && !keys.isEmpty ? nextRead : nil }
 
     func subscribe(_ isWanted: Bool, to key: [UInt8]) {
@@ -41,14 +42,17 @@ final class SQLPoller {
         }
     }
 
-    /// Counts a key as held because this client asks for it. The holder that refuses it may come and go between two reads.
+    /// Marks a key as held, so that the next poll reports a release if the key is free. Called when this client tries
+    /// to acquire the key. Otherwise the poller would miss a competing client that acquires and releases the key
+    /// between two polls.
     func assumeHeld(_ key: [UInt8]) {
         for index in keys.indices where keys[index].isHeld == false && keys[index].name == key {
             keys[index].isHeld = true
         }
     }
 
-    /// The questions that are due. Their answers come in order, in one or more events of the link.
+    /// Returns the reads for the next poll, if a poll is due. The replies arrive in order, in one or more connection
+    /// events.
     func questions(at now: Int64) -> [SQLCommandPlan] {
         guard let deadline, deadline <= now else { return [] }
         keys.removeAll { !$0.isWanted && $0.isHeld != nil }
@@ -64,7 +68,7 @@ final class SQLPoller {
         if !pushes.isEmpty { handler(.pushes(pushes)) }
     }
 
-    /// Stores whether a key is held, and returns the pushes that follow from a change.
+    /// Records whether a key is held, and returns the pushes that the change causes.
     private func record(_ answer: Answer, forKeyAt index: Int) -> [Push] {
         let wasHeld = keys[index].isHeld
         if case .key(let report) = answer {

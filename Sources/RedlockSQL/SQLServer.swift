@@ -1,12 +1,14 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// A SQL server that is a node, and what differs between stores.
+/// The address of a SQL node, and the factory for its PostgreSQL or MySQL connections.
 struct SQLServer {
-    /// The `token` of the table's version row, whose key is empty and so is no resource. That row's `number` is the low-water mark of
-    /// the fencing counters, and its `holder` is the ``DataLossMarker``.
+    /// The value of the column `token` in the table's version row. That row has the empty key, which no resource can
+    /// have. The row also stores the low-water mark of the fencing counters (in `number`) and the ``DataLossMarker``
+    /// (in `holder`).
     static let tableVersion = "redlock table version 2"
-    /// Without the key, two clients could each insert a row for one lock.
+    /// The error message for a table without a primary key. In such a table, two clients could each insert a row for
+    /// the same lock.
     static let keyMissing = "the table redlock has no primary key; run ALTER TABLE redlock ADD PRIMARY KEY (resource)"
     static let versionRowMissing = "the table redlock has been emptied; run `redlock init` to repair it"
     static let locked =
@@ -20,7 +22,7 @@ struct SQLServer {
     private let mySQL: SQLConnector<MySQLHandle>
     #endif
 
-    /// - Parameter name: The name of its connections; nil for that of the program.
+    /// - Parameter name: The connection name that the server shows; nil for "redlock".
     init(_ address: NodeAddress, name: String?, loop: EventLoop) {
         self.address = address
         let name = name ?? "redlock"

@@ -4,18 +4,19 @@ internal import RedlockPlatform
 extension Handshake {
     static let replicaColumn = 9
 
-    /// Reads what a SQL server and its table say about themselves. The columns of ``SQLStatement/serverInfo`` are, in this order:
+    /// Parses the result of ``SQLStatement/serverInfo``. The columns are:
     ///
-    /// 1. why the server gives no locks, with what to change; null if there is no such reason;
-    /// 2. whether it is a replica;
-    /// 3. the column `token` of the table's version row, which names the version;
-    /// 4. the holder of that row, which is the ``DataLossMarker``; empty in a new table;
+    /// 1. the reason why the server cannot store locks, with advice; null if there is no problem;
+    /// 2. whether the server is a replica;
+    /// 3. the table's format version (the column `token` of the version row);
+    /// 4. the ``DataLossMarker`` (the column `holder` of the version row); empty in a new table;
     /// 5. the server's clock, in microseconds since 1970;
-    /// 6. whether every commit is on the disk before it is answered;
-    /// 7. the name of the server and its table. A restart keeps it. A replica has another one, also after its promotion;
-    /// 8. the name of this process of the server;
-    /// 9. the name of its Galera cluster; null for a standalone server;
-    /// 10. the number of its replicas; null if this user cannot count them.
+    /// 6. whether every commit is written to disk before it is acknowledged;
+    /// 7. the identity of the server and its table, which survives a restart. A replica's identity differs, even after
+    ///    promotion;
+    /// 8. the identity of the server process;
+    /// 9. the ID of the Galera cluster; null for a standalone server;
+    /// 10. the number of replicas; null if this user cannot count them.
     init(serverInfo row: [String?], lookupTime: Nanoseconds = .zero) {
         guard row.count == 10, let server = row[6], let process = row[7] else {
             self = .unfit("the server did not identify itself")

@@ -1,56 +1,62 @@
 internal import RedlockCore
 
-/// What a SQL server is asked to do, whatever its dialect. One row of the table is one resource: its key, the owner ID of its holder,
-/// when that expires by the server's clock, and its fencing counter.
+/// An operation on the lock table, independent of the SQL dialect. Each row represents one resource: its key, the
+/// holder's owner ID, the expiry by the server's clock, and the fencing counter.
 enum SQLStatement: Hashable, Sendable {
-    /// Gives the key this owner ID, and the label of its holder, if it is free. See ``SQLResult/isTaken``.
+    /// Stores the owner ID and the holder's label if the key is free. See ``SQLResult/isTaken``.
     ///
-    /// - Parameter isContended: If so, a refusal must lock no row. Otherwise contenders would wait for each other's commits.
+    /// - Parameter isContended: If true, a refused acquire must not lock the row. Such a row lock would make competing
+    ///   clients wait for each other's commits.
     case acquire(key: [UInt8], ownerID: OwnerID, milliseconds: Int64, label: String, isContended: Bool)
-    /// Raises the expiry of the key to this time from now, and never lowers it, if it holds the owner ID.
+    /// Extends the key's expiry to `milliseconds` from now if the key has this owner ID. Never shortens the expiry.
     case extend(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
-    /// Sets the expiry of the key to this time from now, if it holds the owner ID. Changes a row if so.
+    /// Sets the key's expiry to `milliseconds` from now if the key has this owner ID. Reports a changed row on success.
     case shorten(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
-    /// Raises the fencing counter to the token, if the key holds the owner ID and its counter is lower. Changes a row if so.
+    /// Raises the fencing counter to `token` if the key has this owner ID and the counter is lower. Reports a changed
+    /// row on success.
     case raise(key: [UInt8], ownerID: OwnerID, token: Int64)
-    /// Reads a key: its owner ID, for how many more milliseconds, and the highest fencing token. No row if the key
-    /// is free.
+    /// Reads a key's owner ID, remaining milliseconds and highest fencing token. Returns no row if the key is free.
     case state(key: [UInt8])
-    /// Takes the owner ID out of the row of the key, whether or not it has expired. No extension can succeed after that.
+    /// Removes this owner ID from the key's row, even if the key has expired. Afterwards no renewal can succeed.
     case clear(key: [UInt8], ownerID: OwnerID)
-    /// Frees the key if it holds the owner ID, and notifies its subscribers. Returns or changes a row if so.
+    /// Frees the key if it has this owner ID, and notifies the key's subscribers. Returns or changes a row on success.
     case free(key: [UInt8], ownerID: OwnerID)
-    /// Acquires and releases different keys, in their order. Reads three columns for each key that it changed: the key in hexadecimal
-    /// digits, the owner ID, and a zero. It may also read other keys, with their own owner IDs.
+    /// Runs several acquires and releases of distinct keys, in order. Returns three columns for each changed key: the
+    /// key in hexadecimal, the owner ID, and the constant 0. Unchanged keys may be listed too, each with its holder's
+    /// owner ID.
     case together([SQLChange])
-    /// Stores a value, unless the key has that version or a higher one. Version and text take the columns of owner ID and label.
+    /// Stores a value, unless the key already has the same or a higher version. The version is stored in the owner ID's
+    /// column, and the text in the label's column.
     case write(key: [UInt8], VersionedValue, milliseconds: Int64)
-    /// Reads who holds a key, as ``StoredValue`` has it, and for how many more milliseconds. No row if the key is free.
+    /// Reads a key's holder (in the format of ``StoredValue``) and remaining milliseconds. Returns no row if the key is
+    /// free.
     case holder(key: [UInt8])
-    /// Reads the fencing counter of a key. No row if it has none.
+    /// Reads the fencing counter of a key. Returns no row if the key has no counter.
     case counter(key: [UInt8])
     /// Reads the server's clock, in microseconds since 1970.
     case clock
-    /// Reads the columns of a ``Handshake``.
+    /// Reads the server info, from which a ``Handshake`` is built.
     case serverInfo
-    /// Replaces the holder of the table's version row, if that is still the earlier one.
+    /// Replaces the data-loss marker in the table's version row, if the stored marker still equals `insteadOf`.
     case replaceMarker(String, insteadOf: String)
-    /// Deletes the keys of one page that were released, or expired some time ago. Returns where to go on; null after the last key. Both cursors are
-    /// keys, as hexadecimal digits.
+    /// Scans the page of rows after a cursor, and deletes the rows of released keys, and of keys that expired over 10 s
+    /// ago. Rows with a fencing counter are kept. Returns the next cursor, or null at the end of the table. A cursor is
+    /// a key in hexadecimal.
     case clean(after: String)
     case subscribe(key: [UInt8])
     case unsubscribe(key: [UInt8])
 
 }
 
-/// What a statement did.
+/// The rows that a statement returned, and the number of rows that it changed.
 struct SQLResult: Hashable, Sendable {
-    /// The values of all rows, one after the other; empty if there is no row.
+    /// The column values of all returned rows, concatenated; empty if no row was returned.
     var row: [String?] = []
-    /// How many rows were changed.
+    /// The number of changed rows.
     var changed = 0
 
-    /// Whether an acquire changed its row, and read its owner ID there. A change alone may be that of a trigger, or of a table with versions.
+    /// Whether an acquire succeeded: it changed a row, and read back its own owner ID. The count of changed rows alone
+    /// is not enough, because a trigger or a system-versioned table can report changes for a refused acquire.
     var isTaken: Bool { changed > 0 && !row.isEmpty }
 
     subscript(column: Int) -> Int64? {
@@ -58,26 +64,26 @@ struct SQLResult: Hashable, Sendable {
     }
 }
 
-/// Why a transaction was rolled back.
+/// The reason why a transaction was rolled back.
 struct SQLFailure: Error, Hashable, Sendable {
     enum Scope: Hashable, Sendable {
-        /// The same transaction may succeed at once: a deadlock, for one.
+        /// An immediate retry of the transaction may succeed, for example after a deadlock.
         case transient
-        /// One statement has waited briefly for a row, and given up.
+        /// One statement timed out after a short wait for a row lock.
         case briefWait
-        /// One statement failed, for a reason of its own.
+        /// One statement failed, and the cause does not affect the other statements.
         case statement
-        /// Every statement of this kind fails: the table is missing, the disk is full.
+        /// The failure is not specific to one statement, for example a missing table or a full disk.
         case server
     }
 
     var scope: Scope
-    /// The statement that failed; nil if the transaction failed when it was committed.
+    /// The index of the statement that failed; nil if the failure belongs to no statement, as with a failed commit.
     var statement: Int?
-    /// For people.
+    /// A human-readable error message.
     var reason: String
     var kind = NodeError.Kind.other
 
-    /// What it means if it ends a connection.
+    /// The kind of outage to report if this failure closes the connection.
     var outage: Outage { kind == .denied ? .denied : .turnedAway }
 }

@@ -1,17 +1,18 @@
 internal import RedlockCore
 package import RedlockIO
 
-/// The table that holds the locks of a SQL node. A person makes it once, by `redlock init` or by hand.
+/// The table that holds the locks of a SQL node. An operator creates the table once, with `redlock init` or by hand.
 package enum SQLTable {
     package enum Outcome: Hashable, Sendable {
         case made
-        /// It was there, and is of this version.
+        /// The table already existed, with the current format version.
         case found
-        /// It had been emptied. Clients treat it as restored from a backup, because holders may still rely on the deleted rows.
+        /// The table existed but had been emptied, so its version row was inserted again. Clients treat this as a data
+        /// loss, like a restore from a backup, because the deleted rows may include locks that are still held.
         case repaired
     }
 
-    /// Why the table could not be made or changed.
+    /// The reason why the table could not be created or changed.
     package struct Failure: Error, Hashable, Sendable, CustomStringConvertible {
         package var description: String
 
@@ -20,7 +21,7 @@ package enum SQLTable {
         static let silence = Failure("the server did not answer within \(timeoutSeconds) s")
     }
 
-    /// The statements that make the table; nil for a store that needs none.
+    /// Returns the SQL that creates the table; nil for a store that needs no table.
     package static func statements(for address: NodeAddress) -> String? {
         #if MySQL
         if address.store == .mariaDB { return MySQLStatements.table }
@@ -28,7 +29,7 @@ package enum SQLTable {
         return address.store == .postgreSQL ? PostgreSQLStatements(schema: address.schema).creation : nil
     }
 
-    /// Makes the table unless it is there. Blocks for ``timeoutSeconds`` at most at each step.
+    /// Creates the table unless it exists. Each step blocks for at most ``timeoutSeconds``.
     package static func make(at address: NodeAddress) throws(Failure) -> Outcome {
         let table = try open(address)
         let outcome = try table.make()
@@ -42,7 +43,7 @@ package enum SQLTable {
         }
     }
 
-    /// Throws if the server would give a client no locks.
+    /// Performs a client's handshake, and throws if the server is a replica or cannot grant locks for another reason.
     static func checkPrimary(at address: NodeAddress) throws(Failure) {
         let transport: BlockingTransport
         do throws(EventLoop.SystemError) {
@@ -60,7 +61,7 @@ package enum SQLTable {
         }
     }
 
-    /// Connects, and blocks for ``timeoutSeconds`` at most.
+    /// Connects to the server, blocking for at most ``timeoutSeconds``.
     static func open(_ address: NodeAddress) throws(Failure) -> any BlockingTable {
         #if PostgreSQL
         if address.store == .postgreSQL { return try PostgreSQLTable(at: address) }
@@ -71,31 +72,32 @@ package enum SQLTable {
         throw Failure("\(address.store.name) needs no table")
     }
 
-    /// How long a blocking call waits for the server.
+    /// The time that a blocking call waits for the server.
     static let timeoutSeconds = 10
 }
 
-/// The table, over a connection that blocks. A statement waits for a lock for a second, and for the server for
-/// ``SQLTable/timeoutSeconds``. After a failure the connection is of no use.
+/// Access to the table through a blocking connection. A statement waits up to 1 s for a database lock, and up to
+/// ``SQLTable/timeoutSeconds`` for the server's reply. After a failure, the connection must not be reused.
 protocol BlockingTable {
-    /// The table as statements name it.
+    /// The table name to use in SQL statements.
     var name: String { get }
-    /// The text of ``SQLStatement/clock``.
+    /// The SQL text of ``SQLStatement/clock``.
     var clock: String { get }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome
 
-    /// Inserts the version row with the mark of a restore, unless another process was first.
+    /// Inserts the version row with the data-loss marker `restored`, unless another process has already inserted the
+    /// row.
     func restoreVersionRow() throws(SQLTable.Failure)
 
     @discardableResult
     func run(_ statement: String) throws(SQLTable.Failure) -> SQLResult
 
-    /// Reads the first unexpired keys from `start` on, in their order, as hexadecimal digits.
+    /// Returns up to `limit` unexpired keys, beginning at `start`, sorted and in hexadecimal.
     func liveKeys(from start: [UInt8], limit: Int) throws(SQLTable.Failure) -> SQLResult
 
-    /// Deletes the old fencing counters of one page. Reads how many counters it has, how many are deleted, and its last key. Both cursors are
-    /// keys, as hexadecimal digits.
+    /// Deletes the old fencing counters in the page of rows after `cursor`. Returns the number of counters in the page,
+    /// the number deleted, and the page's last key, which is the next cursor. A cursor is a key in hexadecimal.
     func forgetCounters(
         upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
     ) throws(SQLTable.Failure) -> SQLResult

@@ -5,9 +5,10 @@ package import RedlockIO
 internal import RedlockPlatform
 #endif
 
-/// The links to nodes that are SQL servers.
+/// The transport for nodes that are SQL servers.
 package final class SQLTransport: Transport {
-    /// Subscriptions of one client at one node. The server searches all of them for each message.
+    /// The maximum number of subscriptions of one client on one node. The number is limited because the server searches
+    /// all subscriptions for each notification.
     static let subscriptions = 1_000
 
     private struct Node {
@@ -15,7 +16,7 @@ package final class SQLTransport: Transport {
         var connections = ConnectionSet<SQLNodeConnection>()
         var listener: SQLNodeConnection?
         var subscriptions = 0
-        /// Asks the listener for releases, if it cannot subscribe to them.
+        /// Polls for releases over the `listener` connection, if that connection does not support subscriptions.
         var poller: SQLPoller?
     }
 
@@ -23,14 +24,14 @@ package final class SQLTransport: Transport {
     private let label: String
     private var nodes: [Node]
 
-    /// - Parameter addresses: Those of other stores are never used.
+    /// - Parameter addresses: The addresses of all nodes. Only the SQL nodes are used.
     package init(to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous) {
         self.loop = loop
         label = identity.label
         nodes = addresses.map { Node(server: SQLServer($0, name: identity.connectionName, loop: loop)) }
     }
 
-    /// Loads the client library of a node, and blocks for that long. Returns why it cannot be used.
+    /// Loads the client library for a node, blocking until done. Returns an error message, or nil on success.
     package static func prepare(_ address: NodeAddress) -> String? {
         #if PostgreSQL
         if address.store == .postgreSQL { return libpqLibrary.failure }
@@ -115,7 +116,8 @@ package final class SQLTransport: Transport {
     }
 
     package func flush() {
-        // Answers may come at once, and lead to more commands for a node that has been flushed already.
+        // Repeat, because replies may be delivered synchronously and queue more commands for a node that was already
+        // flushed.
         repeat {
             flushEach()
         } while nodes.contains(where: { $0.connections.current?.hasWork == true || $0.listener?.hasWork == true })
@@ -131,6 +133,6 @@ package final class SQLTransport: Transport {
         }
     }
 
-    /// ``flush()`` asks what is due then.
+    /// The time of the next poll for releases, which ``flush()`` sends.
     package var deadline: Int64? { nodes.compactMap { $0.poller?.deadline }.min() }
 }

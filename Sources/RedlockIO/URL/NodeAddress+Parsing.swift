@@ -3,7 +3,8 @@ internal import RedlockPlatform
 // All stores share one form of URL: `scheme://[user:password@]hosts[/path][?options]`.
 
 extension NodeAddress {
-    /// Says what is wrong with a URL and how to write it. It never quotes the URL: until that is parsed, any part may be a password.
+    /// An error that explains what is wrong with a URL and how to fix it. The message never quotes the URL, because any
+    /// part of an unparsed URL may be a password.
     package struct ParseError: Error, Hashable, CustomStringConvertible {
         package var description: String
 
@@ -15,7 +16,10 @@ extension NodeAddress {
     /// Advice on escaping, added to errors that an unescaped character in a password may have caused.
     static let escapingAdvice = "in a password, write # as %23, ? as %3F, / as %2F, @ as %40, % as %25"
 
-    /// - Parameter shared: The TLS files for all nodes. They count as options of the URL, unless it names its own.
+    /// Parses a node's URL.
+    ///
+    /// - Parameter shared: The default TLS files for all nodes. They have the same effect as options in the URL, and
+    ///   the URL's own options override them.
     package init(_ url: String, tls shared: TLSSettings = TLSSettings()) throws(ParseError) {
         let parts = try URLParts(url)
         let store = parts.scheme.store
@@ -37,10 +41,11 @@ extension NodeAddress {
         ignoredOptions = options.ignored
     }
 
-    /// Whether the URL may have several hosts with commas between them.
+    /// Whether the URL's scheme allows a comma-separated list of hosts.
     package static func hasMembers(_ url: String) -> Bool { (try? URLParts(url))?.scheme.hasMembers ?? false }
 
-    /// Whether a comma after this text would continue its list of hosts.
+    /// Whether a comma after this URL could add another host to it. True if the scheme allows several hosts, and
+    /// nothing follows the hosts.
     package static func endsInMembers(_ url: String) -> Bool {
         guard let parts = try? URLParts(url) else { return false }
         return parts.scheme.hasMembers && parts.hosts.endIndex == url.endIndex
@@ -89,7 +94,8 @@ extension NodeAddress {
             throw Self.error("cannot use both a password and password-file; with password-file, write user@host")
         }
         let hasPassword = password != nil || passwordFile != nil
-        // The SQL stores have other ways to sign in, such as certificates and ~/.pgpass.
+        // Check for incomplete credentials only on Redis and etcd. The SQL stores have other ways to authenticate, such
+        // as certificates and ~/.pgpass.
         switch store {
         case .redis where !hasPassword && ![nil, "default"].contains(user):
             throw Self.error("the password is missing; write user:password@ or :password@")
@@ -99,7 +105,7 @@ extension NodeAddress {
         }
     }
 
-    /// Parses hosts with commas between them.
+    /// Parses a comma-separated list of hosts.
     private init(members text: Substring, defaultPort: UInt16) throws(ParseError) {
         var members: [Endpoint] = []
         for authority in text.split(separator: ",", omittingEmptySubsequences: false) {
@@ -110,7 +116,8 @@ extension NodeAddress {
             throw Self.error("a URL can list at most \(Self.mostMembers) members")
         }
         guard Set(members).count == members.count else { throw Self.error("the URL lists a member twice") }
-        // Sorted, so that the node has one name in tickets and lists.
+        // Sort the hosts, so that their order in the URL does not change how the node is identified in lease tickets
+        // and node lists.
         members.sort { $0.description < $1.description }
         self.init(endpoint: members[0], otherMembers: Array(members.dropFirst()))
     }
@@ -145,7 +152,8 @@ extension NodeAddress {
         guard !host.utf8.contains(0x20), host.printable == host else {
             throw error("a host name cannot contain spaces or control characters")
         }
-        // With a host of this name, two lists would count as one, and clients would not exclude each other.
+        // `|` separates the old node list from the new one. Accepting it in a host name would merge the two lists into
+        // one, and break mutual exclusion between clients.
         guard !host.contains("|") else {
             throw error("a host name cannot contain '|'; give two lists of nodes in REDLOCK_NODES, or as a NodeList")
         }
@@ -159,7 +167,8 @@ extension NodeAddress {
     }
 
     private static func parseSocket(_ text: Substring) throws(ParseError) -> Endpoint {
-        // One slash too many makes the credentials a part of the path, and the path is printed.
+        // Reject a path that looks like credentials: one extra slash in the URL moves the password into the path, and
+        // paths are printed in messages.
         guard !text.cut(at: ":").after.contains("@") else {
             throw error(
                 "the socket path looks like it contains a password; write unix://user:password@/path, and @ in a path as %40"
@@ -177,7 +186,8 @@ extension NodeAddress {
         return .unix(path: path)
     }
 
-    /// Accepts only names that need no escape in SQL. Returns nil for `public`, so that one node has one address.
+    /// Validates a schema name, which must not need escaping in SQL. Returns nil for the default, `public`, so that
+    /// addresses with and without `schema=public` are equal.
     private static func parseSchema(_ name: String) throws(ParseError) -> String? {
         let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-") }
         guard isPlain, name.count <= 63, !name.hasPrefix("pg_") else {
@@ -193,8 +203,8 @@ extension NodeAddress {
         return number
     }
 
-    /// Splits at the last byte `@`. An @ before a combining mark is not a character of its own, but it must hide a
-    /// password too.
+    /// Splits the text at the last `@`. Searches bytes instead of characters, because an `@` followed by a combining
+    /// mark is a different `Character`, but must still separate the password from the printable host.
     static func splitAtLastAt(_ text: Substring) -> (before: Substring?, after: Substring) {
         guard let index = text.utf8.lastIndex(of: UInt8(ascii: "@")) else { return (nil, text) }
         return (text[..<index], text[text.utf8.index(after: index)...])

@@ -1,7 +1,11 @@
-// The only place that decides whether a node uses TLS. The TLS files for all nodes are merged with the URL's options first. Any
-// option that needs TLS turns it on. The certificate is verified unless the URL says otherwise. Contradictions are refused.
+// This file alone decides whether a node uses TLS:
+//
+// - The URL's options are merged with the TLS files that are configured for all nodes.
+// - Any option that needs TLS turns TLS on.
+// - The certificate is verified unless the URL disables verification.
+// - Conflicting options are rejected.
 
-/// The modes of libpq.
+/// The values of libpq's `sslmode` option.
 private enum TLSMode: String {
     case disable, allow, prefer, require
     case verifyCA = "verify-ca"
@@ -10,7 +14,7 @@ private enum TLSMode: String {
     var verifies: Bool { [.verifyCA, .verifyFull].contains(self) }
     var requiresTLS: Bool { self == .require || verifies }
 
-    /// Also by the names that MySQL and the drivers of both stores have for them.
+    /// The modes by name, including the spellings of MySQL and of the common PostgreSQL and MySQL drivers.
     static let byName: [String: TLSMode] = [
         "disable": .disable, "disabled": .disable, "false": .disable, "0": .disable,
         "allow": .allow, "prefer": .prefer, "preferred": .prefer,
@@ -27,12 +31,12 @@ extension URLOptions {
         "none": false, "cert_none": false, "accept_invalid_certs": false, "false": false,
     ]
 
-    /// The shared settings, overridden by those of the URL.
+    /// Returns the shared TLS settings, overridden by the options in the URL.
     fileprivate func tlsSettings(over shared: TLSSettings) throws(NodeAddress.ParseError) -> TLSSettings {
         var settings = shared
         settings.authorities = self[.authorities] ?? shared.authorities
         settings.serverName = self[.serverName]
-        // A certificate and its key belong together.
+        // Override the certificate and the key together, because they must match.
         if self[.certificate] != nil || self[.key] != nil {
             settings.certificate = self[.certificate]
             settings.key = self[.key]
@@ -40,7 +44,8 @@ extension URLOptions {
         guard (settings.certificate == nil) == (settings.key == nil) else {
             throw error("the cert and key options must be used together")
         }
-        // The SQL libraries take an empty path for none, and errors print paths.
+        // Reject an empty path, which the SQL libraries treat as no file. Also reject a URL in place of a path: it may
+        // contain a password, and paths are printed in errors.
         let paths = [settings.authorities, settings.certificate, settings.key].compactMap { $0 }
         guard paths.allSatisfy({ !$0.isEmpty && !$0.contains("://") }) else {
             throw error("a TLS file name is empty or is a URL; specify the path to a PEM file")
@@ -48,7 +53,7 @@ extension URLOptions {
         return settings
     }
 
-    /// What each option says about verifying the certificate.
+    /// Returns one value for each verification option in the URL: true if the option asks to verify the certificate.
     fileprivate func verificationWishes() throws(NodeAddress.ParseError) -> [Bool] {
         try [
             choice(.verify, among: Self.verifiesByName), choice(.acceptAnyCertificate, among: ["unsafe": false]),
@@ -69,7 +74,8 @@ extension NodeAddress {
         let modes = [sslMode, try options.choice(.tls, among: TLSMode.byName)].compactMap { $0 }
         let verifiesName = try options.verifiesName()
         var wishes = try options.verificationWishes()
-        // A plain `ssl=true` leaves the verification to other options.
+        // Only `ssl=verify-…` counts as an explicit request to verify the certificate. `ssl=true` also verifies by
+        // default, but lets other options turn verification off.
         let namesVerification = options[.tls]?.lowercased().hasPrefix("verify") == true
         if sslMode?.verifies == true || namesVerification || verifiesName == true || libpqOptions["sslcrl"] != nil {
             wishes.append(true)
@@ -96,7 +102,8 @@ extension NodeAddress {
         }
         guard store != .redis || TLSSettings.isSupported else { throw options.error(TLSSettings.missing) }
 
-        // For the SQL stores, `require` verifies only if there is something to verify by.
+        // For the SQL stores, `sslmode=require` alone encrypts without verifying the certificate. This does not apply
+        // if a CA file, a server name or a verification option is also given.
         let mayIgnoreName = modes.first == .require && settings.serverName == nil && wishes.isEmpty
         let onlyEncrypts = mayIgnoreName && URLOption.tlsMode.stores.contains(store)
         if settings.authorities != nil { wishes.append(true) }

@@ -1,12 +1,13 @@
 internal import RedlockPlatform
 
-/// The name of an option in a URL. Clients spell one name as `sslmode`, `ssl-mode` or `sslMode`, so only its letters count.
+/// The name of an option in a URL. Names are compared by their letters only, ignoring case, because clients spell the
+/// same option as `sslmode`, `ssl-mode` or `sslMode`.
 struct OptionName: CustomStringConvertible {
     let description: String
     private let letters: String
     private let words: [Substring]
 
-    /// Parts of names that concern security or the choice of the server.
+    /// Substrings that indicate an option about security or the choice of the server.
     private static let sensitiveParts = [
         "ssl", "tls", "cert", "crypt", "cipher", "secur", "verif", "trust", "fingerprint", "auth", "pass", "pwd",
         "secret",
@@ -14,16 +15,18 @@ struct OptionName: CustomStringConvertible {
         "servername",
         "servertype", "sentinel", "master", "dbname", "dbindex",
     ]
-    /// The same for words that are also parts of harmless words, as `port` is of `support`.
+    /// Words that indicate an option about security or the choice of the server. They must match as whole words,
+    /// because they also occur inside harmless words: `port` in `support`.
     private static let sensitiveWords: Set<Substring> = [
         "ca", "key", "sni", "iam", "user", "uid", "role", "addr", "address", "endpoint", "endpoints", "port", "scheme",
         "service", "db", "database", "namespace", "prefix",
     ]
-    /// Parts of names that only tune a client, as in `socket_timeout`.
+    /// Substrings that indicate a harmless tuning option, such as `socket_timeout`.
     private static let tuningParts = ["timeout", "keepalive", "interval", "size"]
 
     init(_ text: String) {
-        // What follows a wrong separator, as in `password:secret=`, is a value.
+        // Print the name only up to the first `:` or `=`. If the user wrote a wrong separator, as in
+        // `password:secret=`, the text after it is a value that may be secret.
         description = String(text.prefix { !":=".contains($0) }).excerpt()
         letters = text.lowercased().filter(\.isLetter)
         let spaced = zip(" " + text, text).map { previous, next in
@@ -34,13 +37,14 @@ struct OptionName: CustomStringConvertible {
 
     func matches(_ option: URLOption) -> Bool { option.names.contains { OptionName($0).letters == letters } }
 
-    /// Whether one letter is missing, added, replaced or moved.
+    /// Whether this name looks like a typo of `name`: at most one letter is missing, added, replaced or moved.
     func isNearMiss(of name: String) -> Bool {
         let difference = letters.difference(from: OptionName(name).letters)
         return difference.insertions.count <= 1 && difference.removals.count <= 1
     }
 
-    /// Whether ignoring it could make a connection less secure than its URL asks, or lead it to other data.
+    /// Whether ignoring this option could make the connection less secure than the URL intends, or select a different
+    /// server or database.
     func mayMatter(withValue value: Substring) -> Bool {
         let onlyPermits = words.first == "allow" && value == "true"
         guard !onlyPermits, !Self.tuningParts.contains(where: letters.contains) else { return false }

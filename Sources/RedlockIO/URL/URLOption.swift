@@ -1,6 +1,6 @@
-/// An option of a node's URL that this client honours. `redlock help urls` and the reference print this table.
+/// A supported option in a node's URL. `redlock help urls` and the reference documentation list these options.
 package struct URLOption: Hashable, Sendable {
-    /// Our name, and then those of other clients.
+    /// The option's name in this library, followed by its names in other client libraries.
     package let names: [String]
     package let placeholder: String
     package let help: String

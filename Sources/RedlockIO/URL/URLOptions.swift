@@ -2,9 +2,13 @@ internal import RedlockPlatform
 
 /// The options of one URL.
 ///
-/// People paste their application's URL, with options for its client library. To refuse them all is a nuisance. To ignore them all
-/// could turn off TLS in silence, or lock on another server. The rule, for every store: *an option that concerns security or the
-/// choice of the server is honoured or refused, a near miss of a ``URLOption`` is refused, and the rest is ignored.*
+/// People paste their application's URL, with options for its client library. Rejecting all such options would be a
+/// nuisance. Ignoring them all could silently turn off TLS, or put the lock on another server. So every store handles
+/// an unsupported option by these rules:
+///
+/// - The option is rejected if it concerns security or the choice of the server.
+/// - The option is rejected if it looks like a typo of a ``URLOption``.
+/// - Any other option is ignored.
 struct URLOptions {
     private var values: [URLOption: String] = [:]
     private(set) var ignored: [String] = []
@@ -14,14 +18,17 @@ struct URLOptions {
         let known = URLOption.all.filter { $0.stores.contains(store) }
         for (number, pair) in zip(1..., parts.query.split(separator: "&")) {
             let (rawName, rawValue) = pair.cut(at: "=")
-            // A word without `=` may be the end of a password, so the message does not repeat it.
+            // Do not quote the text in the error: a word without `=` may be the end of a password.
             guard pair.contains("=") else { throw error("write options as NAME=VALUE (\(NodeAddress.escapingAdvice))") }
-            // As part of a value, `?ssl=true` would be lost, and `;password=` might be printed.
+            // Reject a wrong separator between options, because the second option would be parsed as part of the first
+            // option's value. A misplaced `?ssl=true` would silently have no effect, and a misplaced `;password=…`
+            // might be printed.
             guard !rawValue.drop(while: { !";?, ".contains($0) }).contains("=") else {
                 throw error("separate options with &, and write = in a value as %3D")
             }
             let name = OptionName(try NodeAddress.percentDecoded(rawName))
-            // After a password, an unknown name may be the rest of that password.
+            // An unescaped `&` in a password makes the rest of the password look like another option. So after a
+            // password, messages show the position of an unknown option instead of its name.
             let followsPassword = values[.password] != nil || values[.sentinelPassword] != nil
             let label = followsPassword ? "#\(number)" : name.description
             if let option = known.first(where: name.matches) {
@@ -44,7 +51,8 @@ struct URLOptions {
 
     var forLibpq: [String: String] { URLOption.forLibpq.reduce(into: [:]) { $0[$1.name] = values[$1] } }
 
-    /// The value of an option that the URL may also give in another place, where empty means not given. Throws if they differ.
+    /// Returns a setting that the URL can specify in two places: as `option`, or in another part of the URL. `other` is
+    /// the value from that other part, or empty. Throws if the URL has two different values.
     func value(of option: URLOption, or other: String) throws(NodeAddress.ParseError) -> String? {
         guard !other.isEmpty else { return values[option] }
         guard values[option, default: other] == other else {
@@ -53,7 +61,8 @@ struct URLOptions {
         return other
     }
 
-    /// The meaning of an option that takes one of a few words; nil if it is not given.
+    /// Looks up the option's value in `meanings`. Returns nil if the option is absent, and throws if the value is
+    /// unknown.
     func choice<Meaning>(_ option: URLOption, among meanings: [String: Meaning]) throws(NodeAddress.ParseError)
         -> Meaning?
     {

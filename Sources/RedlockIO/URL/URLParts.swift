@@ -1,15 +1,15 @@
-/// A node's URL, cut into its parts. They are neither decoded nor checked.
+/// A node's URL, split into parts that are not yet percent-decoded or validated.
 struct URLParts {
     let scheme: URLScheme
     let user: Substring
     let password: Substring
     /// The hosts and the path, or the path of a socket.
     let location: Substring
-    /// Without the `?`.
+    /// The query string, without the leading `?`.
     let query: Substring
 
     var hosts: Substring { location.prefix { $0 != "/" } }
-    /// Without the first slash.
+    /// The path, without the leading slash.
     var path: Substring { location[hosts.endIndex...].dropFirst() }
 
     init(_ url: String) throws(NodeAddress.ParseError) {
@@ -22,24 +22,27 @@ struct URLParts {
             )
         }
         let rest = url[separator.upperBound...]
-        // A second URL would become a part of a user name or a path, and those are printed.
+        // Reject a second URL. It would become part of a user name or a path, and would then be printed with its
+        // password.
         guard !rest.contains("://") else {
             throw NodeAddress.error(
                 "the URL contains a second URL; separate nodes with commas, and write / in a password or option as %2F")
         }
-        // The last @ ends the credentials, so a password may contain one. So may the paths of a socket and of a password file.
+        // The credentials end at the last @, so that a password may contain @. Do not search a socket path or the path
+        // of a password file, which may also contain @.
         let searchEnd = rest.hasPrefix("/") ? rest.startIndex : rest.firstRange(of: "password-file=")?.lowerBound
         let searched = rest[..<(searchEnd ?? rest.endIndex)]
         let (credentials, afterCredentials) = NodeAddress.splitAtLastAt(searched)
         let address = rest[afterCredentials.startIndex...]
-        // Otherwise a part of a password could be taken for the host, and be printed.
+        // Reject a misplaced @ or #. Otherwise part of a password could be parsed as the host, and be printed.
         guard !Self.hasAtSignInOptions(searched), !address.contains("#") else {
             throw NodeAddress.error("unexpected @ or # after the host (\(NodeAddress.escapingAdvice))")
         }
         self.scheme = scheme
         (user, password) = (credentials ?? "").cut(at: ":")
         (location, query) = address.cut(at: "?")
-        // A misplaced option may ask for TLS, or be a password.
+        // A `=` or `;` in the host or path suggests a misplaced option. Reject the URL, because that option may ask for
+        // TLS or contain a password.
         guard !location.contains(where: "=;".contains) else {
             throw NodeAddress.error(
                 "the host or path contains '=' or ';'; write options as ?NAME=VALUE&NAME=VALUE, and = in a path as %3D")

@@ -1,4 +1,4 @@
-/// What the scheme of a URL says about its node.
+/// A parsed URL scheme: the node's store, its layout, and whether TLS is required.
 struct URLScheme {
     enum Layout {
         case server, socket, sentinels, cluster
@@ -19,7 +19,8 @@ struct URLScheme {
         "": .server, "unix": .socket, "socket": .socket, "sentinel": .sentinels, "cluster": .cluster,
     ]
 
-    /// Reads `STORE`, `STORE+SUFFIX`, or a layout of Redis alone, such as `unix`. Returns nil for an unknown scheme.
+    /// Parses `STORE`, `STORE+SUFFIX`, or a Redis layout without the store, such as `unix`. Returns nil for an unknown
+    /// scheme.
     init?(_ text: Substring) {
         var words = text.lowercased().trimmingPrefix("jdbc:").split { "+-".contains($0) }
         guard let first = words.first, words.joined().allSatisfy({ $0.isLetter || $0.isNumber || $0 == "_" }) else {
@@ -28,31 +29,34 @@ struct URLScheme {
         if Self.stores[first] != nil { words.removeFirst() }
         store = Self.stores[first, default: .redis]
         requiresTLS = !Self.tlsWords.isDisjoint(with: [first] + words)
-        // For other stores, frameworks add the name of their driver.
+        // Ignore the suffix for stores other than Redis, because frameworks put the name of their database driver
+        // there.
         guard let layout = store == .redis ? Self.layouts[words.joined()] : .server else { return nil }
         self.layout = layout
     }
 
     var defaultPort: UInt16 { layout == .sentinels ? 26_379 : store.defaultPort }
 
-    /// Whether several hosts can make one node.
+    /// Whether a URL with this scheme may list several hosts for one node.
     var hasMembers: Bool { [.sentinels, .cluster].contains(layout) || [.postgreSQL, .etcd].contains(store) }
 }
 
 extension [UInt8] {
-    /// The scheme, if these bytes are a node's URL, or any other URL with a password. Such text is never used as a name, or printed.
+    /// The URL scheme if these bytes are a node's URL or any URL with a password; otherwise nil. Such a URL must never
+    /// be printed or used as a resource name, so messages show only its scheme.
     package var nodeScheme: String? {
-        // Every request checks its name, so the usual case allocates nothing.
+        // Check for `://` first, without allocating, because this runs for the resource name of every request.
         guard let slash = firstIndex(of: UInt8(ascii: "/")), slash > 0, self[(slash - 1)...].starts(with: "://".utf8)
         else { return nil }
-        // A list that was split in the wrong places leaves separators and quotes before a URL.
+        // Skip leading separators and quotes, which remain if a list of URLs was split in the wrong places.
         let text = String(decoding: self[..<(slash - 1)], as: UTF8.self).drop {
             $0.isWhitespace || ",|['\"".contains($0)
         }
         let authority = self[(slash + 2)...].prefix { !"/?".utf8.contains($0) }
         let hasPassword = authority.drop { $0 != UInt8(ascii: ":") }.contains(UInt8(ascii: "@"))
         guard URLScheme(text) == nil else { return String(text) }
-        // An unknown scheme is not shown, because it may contain the password of an earlier entry.
+        // Return "…" instead of an unknown scheme. If a list of URLs was split incorrectly, the text before `://` may
+        // contain the previous URL's password.
         return hasPassword ? "…" : nil
     }
 }

@@ -1,4 +1,4 @@
-/// The digest by which Redis knows a script, as 40 hexadecimal digits: SHA-1 of RFC 3174, section 6.1.
+/// Returns the SHA-1 digest (RFC 3174, section 6.1) as 40 hexadecimal digits. Redis identifies a script by this digest.
 func sha1(of text: String) -> String {
     func rotated(_ word: UInt32, _ bits: UInt32) -> UInt32 { word << bits | word >> (32 - bits) }
     var message = [UInt8](text.utf8) + [0x80]
@@ -28,6 +28,6 @@ func sha1(of text: String) -> String {
         }
         state = zip(state, [a, b, c, d, e]).map(&+)
     }
-    // The leading 1 keeps the zeros.
+    // Pad each word to 8 digits: set bit 32 to preserve the leading zeros, and then drop the extra digit.
     return state.map { String(UInt64($0) | 1 << 32, radix: 16).dropFirst() }.joined()
 }

@@ -1,11 +1,12 @@
 internal import RedlockCore
 
 extension Script {
-    /// ``release`` for many locks without waiters: a ``BatchScript``.
+    /// Releases many locks that have no waiters: the ``BatchScript`` version of ``release``.
     ///
-    /// - KEYS: the names; their wait queues.
+    /// - KEYS: the lock keys; their wait queues.
     /// - ARGV: all owner IDs in one string.
-    /// - Returns for each name 1 if it was deleted, 0 if not, and 2 if it has a wait queue and was left alone.
+    /// - Returns, for each lock key: 1 if it was deleted, 0 if not, and 2 if it was skipped because the lock has
+    ///   waiters.
     package static let releaseBatch = Script(
         """
         \(batchHelpers)
@@ -28,11 +29,11 @@ extension Script {
         return results
         """)
 
-    /// ``extend`` for many locks: a ``BatchScript``.
+    /// Extends many locks: the ``BatchScript`` version of ``extend``.
     ///
-    /// - KEYS: the names.
+    /// - KEYS: the lock keys.
     /// - ARGV: all owner IDs in one string; the TTL in ms.
-    /// - Returns for each name what ``extend`` returns.
+    /// - Returns, for each lock key, the same result as ``extend``.
     package static let extendBatch = Script(
         """
         \(batchHelpers)
@@ -50,8 +51,9 @@ extension Script {
         return results
         """)
 
-    /// Reads the values of all names. A missing permission must not fail the script: its releases would be sent again, behind later
-    /// acquires of the same names.
+    /// Lua code that reads the values of all lock keys with `MGET`. If `MGET` is not permitted, the code falls back to
+    /// `GET`, so that the batch does not fail. The releases of a failed batch are resent, and could arrive after newer
+    /// acquires of the same keys.
     static let batchHelpers = """
         local count = #ARGV[1] / \(OwnerID.digits)
         local results = {}

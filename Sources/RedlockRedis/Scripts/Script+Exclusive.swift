@@ -1,12 +1,13 @@
 internal import RedlockCore
 
 extension Script {
-    /// Acquires the exclusive locks of one name or several, all or none, unless a waiter comes first.
+    /// Acquires the exclusive locks on one or more resources, all or none, unless a waiter is ahead in a wait queue.
     ///
-    /// - KEYS: the names; their wait queues; with a fencing token, their counters and the low-water mark.
-    /// - ARGV: 1 to 5 of ``queueHelpers``; the TTL in ms; optionally the fencing token that is proposed.
-    /// - Returns `OK`; `{'low', highest}` if the locks are set but the fencing token is too low; or a refusal. Its reason is `held`,
-    ///   `waiter`, or for several names `name`, with the position of the first held one.
+    /// - KEYS: the lock keys; their wait queues; with a fencing token, also their counters and the low-water mark.
+    /// - ARGV: 1 to 5 as in ``queueHelpers``; the TTL in ms; optionally the proposed fencing token.
+    /// - Returns `OK`; `{'low', highest}` if the locks were set but the fencing token is too low; or a refusal. The
+    ///   refusal's reason is `held`, `waiter`, or, for several resources, `name` with the index of the first resource
+    ///   that is held.
     package static let acquire = Script(
         """
         \(keyHelpers)
@@ -53,11 +54,11 @@ extension Script {
         return proposal and propose(2 * count, count, proposal, highest) or redis.status_reply('OK')
         """)
 
-    /// Deletes the keys that have our owner ID, as the script in "Distributed locks with Redis" of the Redis documentation does, and
-    /// serves their wait queues.
+    /// Deletes the lock keys that have our owner ID, like the script in the Redis documentation ("Distributed locks
+    /// with Redis"). Then reserves each free key for its first waiter, and notifies that waiter.
     ///
-    /// - KEYS: the names; their wait queues.
-    /// - ARGV: 1 to 5 of ``queueHelpers``.
+    /// - KEYS: the lock keys; their wait queues.
+    /// - ARGV: 1 to 5 as in ``queueHelpers``.
     /// - Returns 1 if a key was deleted, and 0 if not.
     package static let release = Script(
         """
@@ -89,11 +90,11 @@ extension Script {
         return result
         """)
 
-    /// Raises the expiry of our keys, and never lowers it.
+    /// Extends the TTL of the lock keys if all have our owner ID. Never shortens a TTL.
     ///
-    /// - KEYS: the names.
+    /// - KEYS: the lock keys.
     /// - ARGV: the owner ID; the TTL in ms.
-    /// - Returns 1 if all keys last that long now, -1 if another lock has one, and 0 if one is missing.
+    /// - Returns 1 if all keys now have at least that TTL, -1 if a key has another owner, and 0 if a key is missing.
     package static let extend = Script(
         """
         \(keyHelpers)
@@ -105,12 +106,13 @@ extension Script {
         return state
         """)
 
-    /// Sets the keys that are free or reserved, and extends ours. `SET NX` would not do: it also fails for a key of ours, from a command
-    /// whose reply was lost.
+    /// Sets the lock keys that are free or reserved for a waiter, and extends the keys that have our owner ID. `SET NX`
+    /// is not enough: it also fails if the key was set by an earlier command of ours whose reply was lost.
     ///
-    /// - KEYS: the names.
+    /// - KEYS: the lock keys.
     /// - ARGV: the value of the lock; the TTL in ms.
-    /// - Returns 1 if all keys are ours for that long now, 2 if one had to be set for that, and -1 if another lock has one.
+    /// - Returns 1 if all keys were already ours, 2 if a key had to be set, and -1 if a key has another owner. After 1
+    ///   or 2, all keys have at least the given TTL.
     package static let repair = Script(
         """
         \(keyHelpers)
@@ -129,11 +131,12 @@ extension Script {
         return state == 1 and 1 or 2
         """)
 
-    /// Releases a lock, and leaves its key for the rest of a minimum hold.
+    /// Releases a lock before its minimum hold time has passed. Instead of deleting the key, sets its TTL to the
+    /// remaining time.
     ///
-    /// - KEYS: the name.
-    /// - ARGV: the owner ID; the time in ms.
-    /// - Returns 1 if the key is what our lock leaves, -1 if it is another client's, and 0 if there is none.
+    /// - KEYS: the lock key.
+    /// - ARGV: the owner ID; the remaining time in ms.
+    /// - Returns 1 if the TTL was set, -1 if the key has another owner, and 0 if the key is missing.
     package static let leave = Script(
         """
         \(keyHelpers)
@@ -142,7 +145,8 @@ extension Script {
         return state == 1 and redis.call('PEXPIRE', KEYS[1], ARGV[2]) or state
         """)
 
-    /// Defines the functions for keys that are to be ours. It needs ``keyHelpers``, and the owner ID in `ARGV[1]`.
+    /// Lua functions that check the owner of lock keys and extend their TTL. Requires ``keyHelpers``, and the owner ID
+    /// in `ARGV[1]`.
     static let ownershipHelpers = """
         -- For the first keys: 1 if all are ours, -1 if another lock has one, and 0 if one is missing.
         local function ownership(count)

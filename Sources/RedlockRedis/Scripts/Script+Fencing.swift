@@ -2,11 +2,12 @@ internal import RedlockCore
 internal import RedlockIO
 
 extension Script {
-    /// Defines the functions for fencing counters, which follow the key `KEYS[offset]`. The last key is the low-water mark, which stands
-    /// in for a missing counter.
+    /// Lua functions for fencing counters. The keys of the counters start at `KEYS[offset + 1]`. The last key is the
+    /// low-water mark, which is used in place of a missing counter.
     ///
-    /// Counters have no expiry, because they must not depend on the node's clock. They are stored as the text that the client sent,
-    /// because Lua would round them. Several names have one token, which is higher than the counter of each.
+    /// Counters never expire, because they must not depend on the node's clock. They are stored as the text that the
+    /// client sent, because Lua would round them. A lock on several resources has one token, which is higher than the
+    /// counter of each resource.
     static let fencingHelpers = """
         -- Returns an error if a counter or the proposal cannot be right. Call it before anything is changed.
         local function highestCounter(offset, count, proposal)
@@ -45,11 +46,12 @@ extension Script {
         end
         """
 
-    /// Proposes a higher fencing token for locks that are ours.
+    /// Proposes a higher fencing token for locks that we already hold.
     ///
-    /// - KEYS: the names; their counters; the low-water mark.
+    /// - KEYS: the lock keys; their counters; the low-water mark.
     /// - ARGV: the owner ID; the token.
-    /// - Returns `OK`; `{'low', highest}`; -1 if another lock has a key; or 0 if one is missing.
+    /// - Returns `OK`; `{'low', highest}` if the token is too low; -1 if a key has another owner; or 0 if a key is
+    ///   missing.
     package static let raise = Script(
         """
         \(keyHelpers)
@@ -64,13 +66,18 @@ extension Script {
         return type(highest) == 'table' and highest or propose(count, count, ARGV[2], highest)
         """)
 
-    /// Does one step of deleting old fencing counters: raises the low-water mark, and deletes the given counters that are not above the cutoff. Each
-    /// step is atomic, so a counter is deleted only after the low-water mark has replaced it. A higher low-water mark deletes nothing more, because it
-    /// may be a wrong one that an operator will lower. A low-water mark that clients may refuse is an error.
+    /// Performs one step of deleting old fencing counters: raises the low-water mark to the cutoff, and deletes the
+    /// given counters that are at or below the cutoff.
     ///
-    /// KEYS: the low-water mark's key, and the keys of counters. ARGV: the cutoff in µs since 1970, its age in µs, and `1` for a dry run. The
-    /// cutoff is limited to the node's own time minus the age. Returns the low-water mark, and how many counters were found, were deleted,
-    /// are implausibly high, and could not be read.
+    /// Each step is atomic, so a counter is deleted only after the low-water mark covers it. If the mark is already
+    /// higher, counters above the cutoff are still kept, because the mark may be wrong and an operator may lower it.
+    /// The script fails if the mark is so high that clients may reject it.
+    ///
+    /// - KEYS: the low-water mark; the counters.
+    /// - ARGV: the cutoff in µs since 1970; the age of the cutoff in µs; `1` for a dry run. The cutoff is capped at the
+    ///   node's own time minus that age.
+    /// - Returns the low-water mark, and the numbers of counters that were found, deleted, implausibly high, and
+    ///   unreadable.
     package static let forgetCounters = Script(
         """
         local time = redis.call('time')

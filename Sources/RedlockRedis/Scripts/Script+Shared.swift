@@ -1,7 +1,9 @@
 internal import RedlockCore
 
 extension Script {
-    /// Defines whether the value of a key stands for holders that a request can join. Clients may differ in their number of permits.
+    /// The Lua function `isKind`, which checks that a request matches the kind of an existing lock: both are for
+    /// readers, or both are for a semaphore. The number of permits is not compared, because clients may be configured
+    /// differently.
     static let kindHelper = """
         local function isKind(value, want)
             if want == 'r' then
@@ -11,10 +13,12 @@ extension Script {
         end
         """
 
-    /// Defines the functions for the holders of a shared lock or a semaphore. It needs ``keyHelpers``, `now`, and `permit`.
+    /// Lua functions for the holders of a shared lock or a semaphore. Requires ``keyHelpers`` and the variables `now`
+    /// and `permit`.
     ///
-    /// The key of the lock names only the kind, and lasts as long as the last holder. The holders are a sorted set beside it, by their
-    /// expiry; a member is `PERMIT OWNER LABEL`, with `r` for a reader. The cost does not grow with the number of readers.
+    /// The lock key stores only the kind of lock, and expires with the last holder. The holders are stored in a
+    /// separate sorted set, scored by expiry. A member is `PERMIT OWNER LABEL`, where PERMIT is `r` for a reader. The
+    /// cost of a call does not grow with the number of readers.
     static let holderHelpers = """
         local key, holders, want = KEYS[1], KEYS[2], ARGV[2]
         local member = permit .. ' ' .. ARGV[1]
@@ -76,12 +80,12 @@ extension Script {
         end
         """
 
-    /// Adds a reader or the holder of a permit, unless a waiter comes first.
+    /// Acquires a shared lock or a semaphore permit, unless a conflicting waiter is ahead in the wait queue.
     ///
-    /// - KEYS: the name; its holders; its wait queue.
-    /// - ARGV: 1 to 5 of ``queueHelpers``; the TTL in ms; the permit, or `r`.
-    /// - Returns `OK`, or a refusal. Its reason is `held`, `waiter`,
-    ///   or `permit` with a digit for each permit: 1 if it is free.
+    /// - KEYS: the lock key; its holders; its wait queue.
+    /// - ARGV: the five arguments of ``queueHelpers``; the TTL in ms; the permit's number, or `r` for a reader.
+    /// - Returns `OK`, or a refusal. The refusal's reason is `held`, `waiter` or `permit`. With `permit`, a string
+    ///   lists the free permits: `010` means that only the second of three is free.
     package static let acquireShared = Script(
         """
         \(keyHelpers)
@@ -154,11 +158,14 @@ extension Script {
         return redis.status_reply('OK')
         """)
 
-    /// Raises the expiry of a reader or the holder of a permit, and never lowers it. A repair adds the holder if it is missing.
+    /// Extends the TTL of a reader or a permit holder, and never shortens it. A repair also adds the holder if it is
+    /// missing.
     ///
-    /// - KEYS: the name; its holders.
-    /// - ARGV: the value of the lock; the ``Want``; the TTL in ms; the permit, or `r`; `repair` for a repair.
-    /// - Returns 1 if the holder lasts that long now, 2 if it was added, -1 if another lock is in its way, and 0 if it is missing.
+    /// - KEYS: the lock key; its holders.
+    /// - ARGV: the value of the lock; the ``Want``; the TTL in ms; the permit's number, or `r` for a reader; `repair`
+    ///   for a repair.
+    /// - Returns 1 if the holder now has at least that TTL, 2 if the holder was added, -1 if another client holds a
+    ///   conflicting lock or the permit, and 0 if the holder is missing.
     package static let extendShared = Script(
         """
         \(keyHelpers)
@@ -183,11 +190,13 @@ extension Script {
         return not isRepair and 0 or addHolder(ttl) or 2
         """)
 
-    /// Removes a reader or the holder of a permit, and serves the wait queue.
+    /// Removes a reader or a permit holder, and notifies the first waiter if it may now acquire the lock. A key that
+    /// becomes free is reserved for that waiter.
     ///
-    /// - KEYS: the name; its holders; its wait queue.
-    /// - ARGV: 1 to 5 of ``queueHelpers``; the permit, `r`, or `?` if neither the permit nor the label is known.
-    /// - Returns 1 if the holder was there, and 0 if not.
+    /// - KEYS: the lock key; its holders; its wait queue.
+    /// - ARGV: 1 to 5 as in ``queueHelpers``; the permit's number, `r` for a reader, or `?` to search by owner ID if
+    ///   the permit and the label are unknown.
+    /// - Returns 1 if the holder was removed, and 0 if it was not found.
     package static let releaseShared = Script(
         """
         \(keyHelpers)

@@ -1,10 +1,10 @@
 internal import RedlockCore
 
 extension Script {
-    /// Defines `request` and the functions of a ``WaitQueue``. It needs ``keyHelpers``.
+    /// Lua code that defines the table `request` and the functions for a ``WaitQueue``. Requires ``keyHelpers``.
     ///
-    /// - ARGV 1 to 5: the value of the lock; the ``Want``; the order of the request; the lifetime of its entry in ms, or 0 to leave; the
-    ///   number of its process's channel.
+    /// - ARGV 1 to 5: the value of the lock; the ``Want``; the request's sort key in the queue (its order); the
+    ///   lifetime of its queue entry in ms, or 0 to leave the queue; the ID of the client's notification channel.
     ///
     /// A queue is a sorted set whose scores are all zero, so its members are sorted by their first word. A member is
     /// `ORDER EXPIRY LIFETIME CHANNEL WANT LABEL`, with times in ms of the node's clock.

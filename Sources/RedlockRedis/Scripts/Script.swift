@@ -2,8 +2,9 @@ internal import RedlockCore
 
 /// A Lua script that runs on the nodes.
 ///
-/// The value of a lock is its owner ID of 40 digits, and after it the holder's label if there is one. A script that is refused
-/// returns a *refusal*: `{reason, milliseconds, owner, waiters ahead, details…}`. Every script declares all its keys.
+/// The value of a lock key is the owner ID of 40 digits, followed by the holder's label if there is one. A script that
+/// cannot grant a lock returns a *refusal*: `{reason, milliseconds, owner, waiters ahead, details…}`. Every script
+/// declares all its keys in KEYS.
 package struct Script: Sendable {
     package let source: String
     package let digest: String
@@ -15,7 +16,7 @@ package struct Script: Sendable {
 }
 
 extension Script {
-    /// Defines the functions that read the key of a lock.
+    /// Lua functions that read a lock key and check that the server has free memory.
     static let keyHelpers = """
         local function ownerOf(value)
             return string.sub(value, 1, \(OwnerID.digits))
@@ -38,11 +39,11 @@ extension Script {
         end
         """
 
-    /// Replaces the ``DataLossMarker`` if it is the expected one.
+    /// Replaces the ``DataLossMarker`` if it still has the expected value (compare-and-swap).
     ///
-    /// - KEYS: the record.
-    /// - ARGV: the new text; the expected text, unless none is expected.
-    /// - Returns 1 if it was replaced, and 0 if not.
+    /// - KEYS: the marker.
+    /// - ARGV: the new value; the expected value, omitted if the key is expected to be missing.
+    /// - Returns 1 if the marker was replaced, and 0 if not.
     package static let replaceMarker = Script(
         """
         \(keyHelpers)
@@ -54,10 +55,10 @@ extension Script {
         return 1
         """)
 
-    /// Stores a ``VersionedValue``, unless the key has that version or a higher one.
+    /// Stores a ``VersionedValue``, unless the key already has the same or a higher version.
     ///
-    /// - KEYS: the value.
-    /// - ARGV: the version; the stored form; optionally its lifetime in ms.
+    /// - KEYS: the key to write.
+    /// - ARGV: the version; the encoded value; optionally the TTL in ms.
     /// - Returns `OK`.
     package static let write = Script(
         """
@@ -70,11 +71,11 @@ extension Script {
         return redis.call('SET', KEYS[1], ARGV[2])
         """)
 
-    /// Reads what is beside a key, and changes nothing.
+    /// Reads the shared holders and the waiters of a lock, without changing anything.
     ///
-    /// - KEYS: the lock, its wait queue, its shared holders.
-    /// - Returns the number of shared holders; the last to expire, as lines of `OWNER LABEL`; and the first waiters, as lines of
-    ///   `ORDER WANT LABEL`.
+    /// - KEYS: the lock key; its wait queue; its shared holders.
+    /// - Returns the number of shared holders; the holders that expire last, as lines of `OWNER LABEL`; and the first
+    ///   waiters, as lines of `ORDER WANT LABEL`.
     package static let report = Script(
         """
         local time = redis.call('TIME')

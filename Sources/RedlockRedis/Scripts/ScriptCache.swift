@@ -1,16 +1,17 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Which servers have been sent the scripts that acquire and release.
+/// Tracks which servers have received the source of the acquire and release scripts.
 ///
-/// A server that lacks a script refuses its digest, and the command is sent again a round trip later. That is too late for a
-/// command in `ScriptMode.loaded`. The rule: *such a command carries its source the first time on a connection, and the first time after
-/// the server has refused a digest.*
+/// A server rejects the digest of a script that it has not cached, and resending the command costs a round trip. Urgent
+/// commands (`ScriptMode.loaded`) cannot afford that delay. The rule: *an urgent command includes the script's source
+/// when the script is first used on a connection, and again after the server has rejected a digest.*
 struct ScriptCache {
-    /// The nodes that got a script, by its digest.
+    /// For each script digest, the nodes that have received the script's source.
     private var nodes: [String: NodeSet] = [:]
 
-    /// Returns the command as it is to be sent to these nodes, by source or by digest.
+    /// Chooses how to send the script of a command with `ScriptMode.loaded`: as a digest if all targets have the
+    /// script, and otherwise as source. Returns the updated command.
     mutating func prepare(_ command: Command, for targets: NodeSet) -> Command {
         guard command.scriptMode == .loaded else { return command }
         let script = Self.script(of: command)

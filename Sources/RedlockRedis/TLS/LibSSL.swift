@@ -6,6 +6,6 @@ let libsslLibrary = unsafe DynamicLibrary(redlock_libssl(), package: InstallAdvi
     unsafe redlock_libssl_load(&$0)
 }
 
-/// The functions of libssl. Use them only if the library has no failure.
+/// The dynamically loaded functions of libssl. Use them only if `libsslLibrary.failure` is nil.
 var libssl: redlock_libssl { libsslLibrary.functions }
 #endif

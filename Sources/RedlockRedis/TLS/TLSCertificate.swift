@@ -3,10 +3,10 @@ internal import CRedlockOpenSSL
 internal import RedlockPlatform
 
 enum TLSCertificate {
-    /// Most names in a message.
+    /// Maximum number of certificate names to list in a message.
     private static let longestList = 10
 
-    /// The names in a certificate, as text. Nil if it has none.
+    /// Returns the certificate's subject alternative names, separated by commas; nil if there are none.
     static func names(of certificate: OpaquePointer) -> String? {
         var found: [String] = []
         if let extensions = unsafe libssl.X509_get_ext_d2i(certificate, NID_subject_alt_name, nil, nil) {

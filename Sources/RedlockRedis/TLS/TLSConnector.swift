@@ -1,17 +1,17 @@
 package import RedlockIO
 
-/// Why a TLS connection failed or ended.
+/// The reason why a TLS connection failed or closed.
 package struct TLSFailure: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Kind: Hashable, Sendable {
-        /// A file of the settings cannot be used.
+        /// The TLS settings are unusable, for example because a certificate or key file cannot be loaded.
         case settings
-        /// The certificate is for another name.
+        /// The server's certificate does not match the expected host name.
         case name
         /// No trusted authority has signed the certificate.
         case unknownAuthority
         case expired
         case notYetValid
-        /// The server requires a certificate of this client, or refused it.
+        /// The server requires a client certificate, or rejected the one that was sent.
         case clientCertificate
         /// The server does not speak TLS.
         case plainServer
@@ -31,36 +31,36 @@ package struct TLSFailure: Error, Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Encrypts and decrypts the bytes of one connection. It does not use the socket: the caller moves the bytes.
+/// Encrypts and decrypts the bytes of one connection. The caller does all socket I/O.
 ///
-/// Only one thread may use it at a time, but each call may come from another thread.
+/// Calls must not overlap, but they may come from different threads.
 protocol TransportSecurity: AnyObject {
-    /// Takes bytes that the socket received.
+    /// Accepts encrypted bytes that were received from the socket.
     func receive(_ bytes: UnsafeRawBufferPointer)
     /// Continues the handshake. Returns true when it is complete.
     func handshake() throws(TLSFailure) -> Bool
     /// Encrypts bytes to be sent.
     func write(_ bytes: [UInt8]) throws(TLSFailure)
-    /// Decrypts received bytes into a buffer. Returns their number, or zero if more bytes must be received first.
+    /// Decrypts received bytes into `buffer`. Returns the number of plaintext bytes, or zero if more input is needed.
     func read(into buffer: UnsafeMutableRawBufferPointer) throws(TLSFailure) -> Int
-    /// Appends the bytes that the socket must send: encrypted bytes and messages of the handshake.
+    /// Moves the pending output into `bytes`, for the caller to send: encrypted data and handshake messages.
     func takeOutput(into bytes: inout [UInt8])
-    /// Writes the message that closes the TLS connection in an orderly way. Write nothing after this.
+    /// Writes the `close_notify` alert, which closes the TLS connection cleanly. Do not write after this call.
     func close()
 }
 
-/// Makes the TLS connections to one node, and keeps the last session, so that a reconnect is cheaper.
+/// Creates the TLS connections to one node, and caches the last TLS session to make a reconnect cheaper.
 final class TLSConnector {
     private let settings: TLSSettings
     private let host: String
 
     #if TLS
-    /// The context of the last connection. A session can be resumed only in the same context.
+    /// The context of the last connection. A TLS session can be resumed only in the same context.
     private var context: TLSContext?
     private var resumption = TLSResumption()
     #endif
 
-    /// Nil for an address without TLS, and for a store whose client library speaks TLS itself.
+    /// Returns nil if the address does not use TLS, or if the store's client library handles TLS itself.
     init?(for address: NodeAddress) {
         guard address.store == .redis, let settings = address.tls, case .tcp(let host, _) = address.endpoint else {
             return nil
@@ -69,14 +69,16 @@ final class TLSConnector {
         self.host = host
     }
 
-    /// Reads the files of the settings, and blocks for that long.
+    /// Loads the certificate and key files into the cache, blocking the calling thread.
     func readFiles() throws(TLSFailure) {
         #if TLS
         try TLSContext.cache.read(settings)
         #endif
     }
 
-    /// - Throws: ``TLSFailure`` if a file of the settings cannot be used.
+    /// Creates the TLS state for a new connection.
+    ///
+    /// - Throws: ``TLSFailure`` if a certificate or key file cannot be used.
     func connect() throws(TLSFailure) -> any TransportSecurity {
         #if TLS
         let context = try TLSContext.cache.latest(settings)

@@ -3,8 +3,8 @@ internal import CRedlockOpenSSL
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// OpenSSL's settings for connections: trusted authorities and this client's certificate. It does not change, so threads can
-/// share it.
+/// An OpenSSL context with the trusted CA certificates and the client certificate. A context is immutable, so threads
+/// can share it.
 @safe
 final class TLSContext: @unchecked Sendable {
     static let cache = TLSFileCache<TLSContext, TLSFailure> { settings, old throws(TLSFailure) in
@@ -13,7 +13,7 @@ final class TLSContext: @unchecked Sendable {
         return try TLSContext(settings, files: files)
     }
 
-    /// The versions of the files that a context was made from.
+    /// The inode, size and modification time of each file that a context was loaded from, used to detect changes.
     struct Files: Hashable {
         private struct Version: Hashable {
             let path: String
@@ -50,9 +50,9 @@ final class TLSContext: @unchecked Sendable {
         unsafe self.context = context
         unsafe _ = libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_2_VERSION), nil)
         unsafe _ = libssl.SSL_CTX_set_options(context, redlock_ssl_options())
-        // ``TLSResumption`` keeps the sessions.
+        // Turn off OpenSSL's session cache, because ``TLSResumption`` stores the TLS sessions.
         unsafe _ = libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, Int(SSL_SESS_CACHE_OFF), nil)
-        // Refuse a key with a passphrase. By default, OpenSSL asks for it on the terminal.
+        // Reject a key that needs a passphrase. By default, OpenSSL would prompt for the passphrase on the terminal.
         unsafe libssl.SSL_CTX_set_default_passwd_cb(context) { _, _, _, _ in -1 }
         if let path = settings.authorities {
             guard unsafe libssl.SSL_CTX_load_verify_file(context, path) == 1 else {
@@ -69,7 +69,7 @@ final class TLSContext: @unchecked Sendable {
             throw Self.failure("cannot read a client certificate from", path: certificate)
         }
         guard unsafe libssl.SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 else {
-            // OpenSSL also fails here if the key is that of another certificate.
+            // OpenSSL also fails here if the key belongs to a different certificate.
             throw Self.failure("cannot read an unencrypted key for \(certificate.printable) from", path: key)
         }
         guard unsafe libssl.SSL_CTX_check_private_key(context) == 1 else {
@@ -88,12 +88,12 @@ final class TLSContext: @unchecked Sendable {
     }
 }
 
-/// The session of the last connection to a node. The next connection resumes it.
+/// Stores the TLS session of the last connection to a node, so that the next connection can resume it.
 @safe
 final class TLSResumption {
     private var session: OpaquePointer?
 
-    /// Keeps the session of a connection, if it can be resumed.
+    /// Stores the TLS session of a connection, if the session is resumable.
     func keep(_ ssl: OpaquePointer) {
         guard let latest = unsafe libssl.SSL_get1_session(ssl) else { return }
         guard unsafe libssl.SSL_SESSION_is_resumable(latest) == 1 else { return unsafe libssl.SSL_SESSION_free(latest) }
@@ -101,8 +101,8 @@ final class TLSResumption {
         unsafe session = latest
     }
 
-    /// Lets a connection resume the session. Each ticket is used once, because a reused ticket would let an
-    /// eavesdropper link the connections.
+    /// Lets a connection resume the stored TLS session. Each session ticket is used only once, because a reused ticket
+    /// would let an eavesdropper correlate the connections.
     func use(for ssl: OpaquePointer) {
         guard let session = unsafe session else { return }
         unsafe _ = libssl.SSL_set_session(ssl, session)

@@ -1,31 +1,34 @@
 package import RedlockIO
 
 extension NodeAddress {
-    /// Whether a server that closes plain connections speaks TLS: it is sent the first message of a handshake. Works without the
-    /// package trait TLS.
+    /// Whether the server responds to a TLS ClientHello. Used to diagnose a server that closes plaintext connections.
+    /// Works without the package trait TLS.
     ///
-    /// It blocks until the deadline, on ``BootClock``, at most.
+    /// Blocks at most until the deadline, in nanoseconds of ``BootClock``.
     package func speaksTLS(until deadline: Int64) -> Bool {
         guard case .tcp = endpoint else { return false }
         return BlockingConnection.firstByte(from: self, to: TLSHello.bytes, until: deadline).map(TLSHello.isAnswer)
             ?? false
     }
 
-    /// Whether a server that does not answer a TLS handshake answers a plain PING, if only with an error.
+    /// Whether the server replies to a plaintext PING, even with an error. Used to diagnose a server that does not
+    /// respond to a TLS handshake.
     ///
-    /// It blocks until the deadline, on ``BootClock``, at most.
+    /// Blocks at most until the deadline, in nanoseconds of ``BootClock``.
     package func speaksPlainRedis(until deadline: Int64) -> Bool {
         let first = BlockingConnection.firstByte(from: self, to: [UInt8]("PING\r\n".utf8), until: deadline)
         return first == UInt8(ascii: "+") || first == UInt8(ascii: "-")
     }
 }
 
-/// A ClientHello by hand (RFC 5246, 7.4.1.2), to see whether a server speaks TLS. No handshake follows.
+/// A hand-written ClientHello (RFC 5246, 7.4.1.2) that tests whether a server speaks TLS. The handshake is never
+/// completed.
 enum TLSHello {
-    /// TLS 1.2 with usual ciphers, and no extensions. A server that wants more answers with an alert, which is an answer too.
+    /// A TLS 1.2 ClientHello with common ciphers and no extensions. A server with stricter requirements responds with
+    /// an alert, which also shows that it speaks TLS.
     static let bytes: [UInt8] = {
         let version: [UInt8] = [3, 3]
-        // ECDHE with ECDSA or RSA, AES-GCM; AES-GCM of TLS 1.3; RSA with AES-GCM.
+        // Four cipher suites, all with AES-128-GCM: ECDHE-ECDSA, ECDHE-RSA, the TLS 1.3 suite, and plain RSA.
         let ciphers: [UInt8] = [0xc0, 0x2b, 0xc0, 0x2f, 0x13, 0x01, 0x00, 0x9c]
         let random = [UInt8](repeating: 0x2a, count: 32)
         let noSession: [UInt8] = [0]
@@ -38,6 +41,6 @@ enum TLSHello {
     private static let alert: UInt8 = 21
     private static let handshake: UInt8 = 22
 
-    /// Whether an answer that begins with this byte is a record of TLS.
+    /// Whether a response that begins with this byte is a TLS record.
     static func isAnswer(_ first: UInt8) -> Bool { first == alert || first == handshake }
 }

@@ -1,9 +1,9 @@
-/// What client and server agreed on for a TLS connection, and the server's certificates.
+/// The negotiated version and cipher of a TLS connection, and the server's certificates.
 package struct TLSPeer: Hashable, Sendable {
     package struct Certificate: Hashable, Sendable {
-        /// The common name, or the whole subject if there is none. Printable.
+        /// The common name, or the whole subject if there is no common name. Safe to print.
         package var subject: String
-        /// The end of its validity, in seconds since 1970.
+        /// The expiry time of the certificate, in seconds since 1970.
         package var end: Int64
 
         package init(subject: String, end: Int64) {
@@ -12,12 +12,12 @@ package struct TLSPeer: Hashable, Sendable {
         }
     }
 
-    /// As OpenSSL writes it: `TLSv1.3`.
+    /// The protocol version in OpenSSL's notation, such as `TLSv1.3`.
     package var version: String
     package var cipher: String
-    /// The host names and addresses that the server's certificate is for, printable; nil if it has none.
+    /// The host names and IP addresses in the server's certificate, safe to print; nil if there are none.
     package var names: String?
-    /// From the server's certificate to that of the authority, as far as they are known.
+    /// The known part of the certificate chain, from the server's certificate up to the CA's.
     package var chain: [Certificate]
 
     package init(version: String, cipher: String, names: String?, chain: [Certificate]) {
@@ -29,7 +29,7 @@ package struct TLSPeer: Hashable, Sendable {
 }
 
 extension BlockingConnection {
-    /// Nil for a connection without TLS.
+    /// The details of the TLS connection; nil if the connection does not use TLS.
     package var tls: TLSPeer? {
         #if TLS
         (security as? TLSSession)?.peer
@@ -54,7 +54,7 @@ extension TLSSession {
 }
 
 extension TLSCertificate {
-    /// The server's certificates: those that were checked, or those that the server sent if none were.
+    /// Returns the verified certificate chain, or the chain that the server sent if there is no verified chain.
     fileprivate static func all(of ssl: OpaquePointer) -> [TLSPeer.Certificate] {
         let checked = unsafe libssl.SSL_get0_verified_chain(ssl)
         guard let chain = unsafe checked ?? libssl.SSL_get_peer_cert_chain(ssl) else { return [] }

@@ -3,22 +3,21 @@ internal import CRedlockOpenSSL
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// One TLS connection by OpenSSL. OpenSSL reads and writes memory instead of the socket, because its writes to sockets
-/// can raise SIGPIPE.
+/// One TLS connection, implemented with OpenSSL. OpenSSL uses memory buffers instead of the socket, because its own
+/// socket writes can raise SIGPIPE.
 @safe
 final class TLSSession: TransportSecurity {
     let ssl: OpaquePointer
-    /// Bytes that OpenSSL has not read yet, and bytes that it has written for the socket. `ssl` owns both buffers.
+    /// The memory BIOs for OpenSSL's encrypted input and output. `ssl` owns both.
     private let received: OpaquePointer
     private let output: OpaquePointer
-    /// A context must outlive its connections.
+    /// The OpenSSL context, retained because it must outlive its connections.
     private let context: TLSContext
     private let resumption: TLSResumption
     private let name: String
     private var isEstablished = false
 
-    /// - Parameter host: The host of the address. The certificate must be for this name, unless the settings have
-    ///   another.
+    /// - Parameter host: The host name to verify the certificate against, unless `settings.serverName` is set.
     init(
         _ context: TLSContext, settings: TLSSettings, host: String, resumption: TLSResumption
     ) throws(TLSFailure) {
@@ -36,11 +35,11 @@ final class TLSSession: TransportSecurity {
         unsafe libssl.SSL_set_bio(ssl, received, output)
         unsafe libssl.SSL_set_connect_state(ssl)
         let isSet: Bool
-        // A zero byte would end the C string early.
+        // Reject unprintable names, because a zero byte would truncate the C string.
         if name.printable != name {
             isSet = false
         } else if Self.isIPAddress(name) {
-            // Send no server name: the extension is for host names only (RFC 6066).
+            // Do not send SNI for an IP address: the extension is for host names only (RFC 6066).
             isSet = unsafe libssl.X509_VERIFY_PARAM_set1_ip_asc(libssl.SSL_get0_param(ssl), name) == 1
         } else {
             var text = Array(name.utf8CString)
@@ -60,7 +59,8 @@ final class TLSSession: TransportSecurity {
     deinit {
         if isEstablished {
             unsafe resumption.keep(ssl)
-            // Without this, OpenSSL treats the end as an error and discards the session.
+            // Mark the connection as cleanly shut down. Otherwise OpenSSL treats the close as an error and discards the
+            // TLS session.
             unsafe libssl.SSL_set_shutdown(ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN)
         }
         unsafe libssl.X509_free(Self.refusedCertificate(of: ssl))
@@ -73,7 +73,7 @@ final class TLSSession: TransportSecurity {
         return unsafe inet_pton(AF_INET, text, &four) == 1 || inet_pton(AF_INET6, text, &six) == 1
     }
 
-    /// Whether the handshake resumed an earlier session.
+    /// Whether the handshake resumed an earlier TLS session.
     var isResumed: Bool { unsafe libssl.SSL_session_reused(ssl) == 1 }
 
     // MARK: Bytes
@@ -133,7 +133,7 @@ final class TLSSession: TransportSecurity {
 // MARK: - Failures
 
 extension TLSSession {
-    /// Throws the error of a result, unless OpenSSL only needs more bytes.
+    /// Throws the error for an unsuccessful OpenSSL call, unless OpenSSL only needs more I/O.
     private func check(_ result: Int32, message: String) throws(TLSFailure) {
         switch unsafe libssl.SSL_get_error(ssl, result) {
         case SSL_ERROR_WANT_READ, SSL_ERROR_WANT_WRITE: return
@@ -149,13 +149,14 @@ extension TLSSession {
             return refusedCertificate(verification)
         }
         var (kind, hint) = Self.meaning(of: redlock_err_reason(code))
-        // TLS 1.2 has no alert of its own for a certificate that is missing.
+        // TLS 1.2 has no specific alert for a missing client certificate, so check whether that caused the handshake
+        // failure.
         if kind == .noCommonProtocol, isAskedForCertificate { (kind, hint) = Self.noCertificate }
         let reason = Self.queuedReason() ?? "the node ended the connection"
         return TLSFailure(kind, description: "\(what): \(reason)\(hint)")
     }
 
-    /// Whether a server of TLS 1.2 has asked for a certificate, and this client has none.
+    /// Whether a TLS 1.2 server has requested a client certificate, and this client has none.
     private var isAskedForCertificate: Bool {
         var types: UnsafePointer<UInt8>?
         return unsafe libssl.SSL_ctrl(ssl, SSL_CTRL_GET_CLIENT_CERT_TYPES, 0, &types) > 0
@@ -192,7 +193,7 @@ extension TLSSession {
         }
     }
 
-    /// Maps an OpenSSL reason to a kind of failure, and a hint for the message.
+    /// Maps an OpenSSL reason code to a kind of failure and a hint for the error message.
     private static func meaning(of reason: Int32) -> (TLSFailure.Kind, hint: String) {
         switch reason {
         case SSL_R_WRONG_VERSION_NUMBER, SSL_R_PACKET_LENGTH_TOO_LONG, SSL_R_HTTP_REQUEST:
@@ -216,12 +217,13 @@ extension TLSSession {
         defer { libssl.ERR_clear_error() }
         guard code != 0 else { return nil }
         if let reason = libssl.ERR_reason_error_string(code) { return unsafe String(cString: reason) }
-        // OpenSSL has no text for errors of the operating system.
+        // OpenSSL has no text for operating system errors, so describe the reason code as an `errno` value.
         let number = redlock_err_reason(code)
         return describeError(number)
     }
 
-    /// Keeps the server's certificate when it is refused. OpenSSL would free it, but the error message lists its names.
+    /// The verification callback, which retains a rejected server certificate so that the error message can list its
+    /// names. OpenSSL would otherwise free the certificate.
     private static func keepRefused(_ isValid: Int32, check: OpaquePointer?) -> Int32 {
         guard isValid == 0,
             let ssl = unsafe OpaquePointer(

@@ -1,19 +1,20 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Asks members of a cluster which of them owns a slot.
+/// Finds the cluster member that owns the hash slot of this client's keys.
 ///
-/// Any member knows, but it may be down or hung, and the URL may lead to another cluster by now. The rule: *a member of the URL is
-/// asked. If it fails, or did not answer the last time, a few more members are asked too, and the first answer counts.* One answer is
-/// enough, because the owner itself refuses a slot that it has lost, and stops serving when it is cut off from most of the cluster.
+/// Any member can report the owner, but a member may be down or hung, and the URL may point to another cluster by now.
+/// The rule: *ask a member that the URL lists. If that member fails, or did not reply last time, also ask a few other
+/// members, and use the first reply.* One reply is enough, because the owner itself rejects commands for a slot that it
+/// has lost, and stops serving when it is cut off from the majority of the cluster.
 final class ClusterLookup: Lookup {
-    /// How many members are asked at a time.
+    /// Maximum number of members that are queried at the same time.
     private static let width = 3
 
     private let known: KnownServers
     private let address: NodeAddress
     private let keys: KeySpace
-    /// The members that have not been asked yet. The first is one of the URL.
+    /// The cluster members that have not been queried yet. Initially, the first one is a host from the URL.
     private var candidates: [NodeAddress]
     private var urlQuery: Query?
     private var queries: [Query] = []
@@ -25,7 +26,7 @@ final class ClusterLookup: Lookup {
         self.keys = keys
         self.address = address
         self.known = known
-        // The member that has answered is asked again, because another one may hang.
+        // Prefer the member that replied to the last lookup, because the others may hang.
         let named = ((known.informant.map { [$0] } ?? []) + address.members.shuffled()).map { address.server($0) }
         let others = Set(named + known.members.map(address.server)).subtracting(named.prefix(1))
         candidates = named.prefix(1) + others.shuffled()
@@ -33,7 +34,8 @@ final class ClusterLookup: Lookup {
 
     func start(_ finish: @escaping Completion) {
         self.finish = finish
-        // If this lookup hangs, the next one asks more members.
+        // Query several members at once, unless a member (`informant`) replied to the last lookup. `take()` clears
+        // `informant`, so that if this lookup hangs, the next one queries several members.
         let asksOthers = known.informant.take() == nil
         urlQuery = ask(candidates.removeFirst(), isOfURL: true)
         for _ in 1..<Self.width where asksOthers { askNext() }

@@ -1,28 +1,31 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Which keys a client uses on a Redis node.
+/// The naming of a client's keys on a Redis node.
 ///
-/// A cluster runs a script only if its keys are in one hash slot, and the ``DataLossMarker`` speaks only for the server that has it. The
-/// rule: *on a cluster, all keys of a partition begin with one hash tag.* So they are on one shard, and that shard is the node.
+/// A cluster runs a script only if all its keys are in one hash slot, and the ``DataLossMarker`` is valid only for the
+/// server that stores it. The rule: *on a cluster, all keys of a partition begin with the same hash tag.* So these keys
+/// are on one shard, and that shard acts as the node.
 package struct KeySpace: Hashable, Sendable {
     package let prefix: [UInt8]
     package let partition: Partition
-    /// The bytes before every key: empty on a single server, and if the prefix has a hash tag of its own.
+    /// The hash tag that is prepended to every key. The tag is empty on a single server. It is also empty on a cluster
+    /// with one partition, if the prefix already contains a hash tag.
     package private(set) var tag: [UInt8] = []
     package private(set) var isOnCluster = false
 
-    /// Ends the names of the channels on which only this client is notified, so that a release wakes one waiter and not all.
-    /// Hexadecimal digits. Clients that share them only get needless notifications.
+    /// A suffix of hexadecimal digits that makes the notification channels specific to this client, so that a release
+    /// wakes one waiter instead of all. If two clients have the same suffix, they only receive unnecessary
+    /// notifications.
     package var ownChannel = "0"
 
-    /// The keys on a single server.
+    /// Creates the key space for a single server.
     package init(prefix: [UInt8] = [], partition: Partition = Partition()) {
         self.prefix = prefix
         self.partition = partition
     }
 
-    /// The same client's keys on a cluster.
+    /// This key space, adapted for a cluster by adding the hash tag.
     var onCluster: KeySpace {
         var keys = self
         keys.isOnCluster = true
@@ -33,14 +36,16 @@ package struct KeySpace: Hashable, Sendable {
     package var marker: [UInt8] { tag + prefix + DataLossMarker.name.utf8 }
     package var slot: Int { HashSlot.of(marker) }
 
-    /// The key of the low-water mark of the fencing counters. If all keys have one hash tag, it has that tag too, because a proxy that looks
-    /// like a single server may shard its keys.
+    /// The key of the low-water mark of the fencing counters. If all other keys share a hash tag, this key gets the
+    /// same tag, so that it is on the same shard. This matters even without a cluster, because a proxy may shard the
+    /// keys.
     package var lowWaterMark: [UInt8] {
         let ownTag = HashSlot.tag(of: marker).map { [UInt8]("{".utf8) + $0 + "}".utf8 }
         return (ownTag ?? []) + Command.lowWaterMarkKey.utf8
     }
 
-    /// The key that has the number of partitions. It is the same for any number.
+    /// The key that stores the number of partitions. The key's name does not depend on that number, so all clients read
+    /// the same key.
     var partitionCount: [UInt8] { KeySpace(prefix: prefix).onCluster.tag + prefix + Partition.countKey.utf8 }
 
     func tagged(_ command: Command) -> Command {

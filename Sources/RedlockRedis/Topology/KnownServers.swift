@@ -1,25 +1,29 @@
 internal import RedlockCore
 package import RedlockIO
 
-/// What the links of one client know about the servers behind one node. Use it only on the event loop.
+/// The cached topology of one node, shared by all of a client's connections to that node. Use this class only on the
+/// event loop.
 final class KnownServers {
-    /// More lookups within a second fail without asking anybody.
+    /// Maximum number of lookups per second. Further lookups fail without contacting a server.
     static let lookupsPerSecond = 20
 
     let connectors: Connectors
-    /// A URL of a single server counts as that of a cluster once the server has said that it is a member.
+    /// Whether the server of a single-server URL has turned out to be a cluster member. If so, the URL is treated as a
+    /// cluster URL.
     var isCluster = false
-    /// Members of the cluster besides those of the URL.
+    /// Cluster members that the last lookup discovered, which are queried in addition to the members in the URL.
     var members: [SlotMap.Member] = []
-    /// The member of the URL that has answered the last lookup, unless a link has failed since.
+    /// The cluster member that answered the last lookup. It is one of those listed in the URL. Nil if a connection has
+    /// failed since that lookup.
     var informant: NodeAddress.Endpoint?
-    /// The last question to a member of the URL. It outlives its lookup, so that a slow member becomes the ``informant`` too.
+    /// The latest query to one of the cluster members in the URL. The query stays open after the lookup ends. If the
+    /// member replies late, it can still become the ``informant``, which the next lookup asks first.
     var urlQuery: Query?
-    /// Called when a Sentinel announces a new primary. Nil for no subscription.
+    /// Called when a Sentinel announces a new primary. If nil, the client does not subscribe to these announcements.
     var onSwitch: ((NodeAddress.Endpoint) -> Void)?
     private var sentinels: [SentinelConnection] = []
     let sentinelWatch: SentinelWatch
-    /// How many replicas of the primary the last lookup has shown. Sentinels also count those that are down.
+    /// The number of the primary's replicas according to the last lookup. Sentinels include replicas that are down.
     var replicas = 0
     var partitionCheck = PartitionCheck.State.due
     private var lookups = (second: Int64(0), count: 0)
@@ -29,13 +33,13 @@ final class KnownServers {
         sentinelWatch = SentinelWatch(loop: loop)
     }
 
-    /// The connection to the Sentinel at this position of the URL.
+    /// Returns the connection to the Sentinel at this index in the URL's list of hosts.
     func sentinel(at index: Int) -> SentinelConnection {
         while sentinels.count <= index { sentinels.append(SentinelConnection()) }
         return sentinels[index]
     }
 
-    /// Closes the connections that outlive lookups.
+    /// Closes the connections that stay open between lookups.
     func close() {
         sentinelWatch.close()
         for sentinel in sentinels { sentinel.close() }
@@ -50,11 +54,12 @@ final class KnownServers {
     }
 }
 
-/// One search for the primary of a node. Its owner sets the time limit, by closing it.
+/// One search for the primary of a node. A lookup has no timeout; the caller cancels it with ``close()``.
 protocol Lookup: AnyObject {
     typealias Completion = (Result<Servers, ConnectionFailure>) -> Void
 
-    /// Calls the completion once, unless the lookup is closed first. It may do so before it returns.
+    /// Starts the lookup. `finish` is called once, possibly before this method returns, unless the lookup is closed
+    /// first.
     func start(_ finish: @escaping Completion)
     func close()
 }
@@ -62,12 +67,15 @@ protocol Lookup: AnyObject {
 /// The result of a ``Lookup``.
 package struct Servers: Sendable {
     package let primary: NodeAddress
-    /// A Sentinel or a member that has named the primary.
+    /// The Sentinel or cluster member that reported the primary.
     package let informant: NodeAddress
-    /// If the informant is a Sentinel: how many replicas it knows, including those that are down, and whether it is cut off from the others.
+    /// The number of replicas that the reporting Sentinel lists, including replicas that are down. Unused for a
+    /// cluster.
     var knownReplicas = 0
+    /// Whether the reporting Sentinel reaches fewer than half of all Sentinels. Unused for a cluster.
     var isCutOff = false
-    /// On a cluster: the owner of the key with the number of partitions, and the number of shards.
+    /// The cluster member that stores the number of partitions; nil unless the node is a cluster.
     var keeperOfCount: NodeAddress?
+    /// The number of shards; nil unless the node is a cluster.
     package var shards: Int?
 }

@@ -1,10 +1,12 @@
 internal import RedlockCore
 
-/// One of the parts into which the names of locks are divided, so that the shards of a cluster share the load.
+/// A subset of all resource names. Resources are divided into partitions to spread the load over the shards of a
+/// cluster.
 package struct Partition: Hashable, Sendable {
-    /// The allowed numbers of partitions. Each costs a client a thread, and a connection to each node.
+    /// The allowed range for the number of partitions. For each partition, a client needs one thread and one connection
+    /// per node.
     package static let counts = 1...256
-    /// The end of the key in which a cluster keeps the number of partitions.
+    /// The name, without prefix and hash tag, of the key that stores the number of partitions on a cluster.
     package static let countKey = "redlock:partitions"
 
     package let index: Int
@@ -22,8 +24,9 @@ package struct Partition: Hashable, Sendable {
 
     package static func all(_ count: Int) -> [Partition] { (0..<count).map { Partition($0, of: count) } }
 
-    /// `{redlock}` for a single partition. Otherwise the slots are cut into `count` equal ranges, and the tag is the first of
-    /// `{redlock-COUNT-0}`, `{redlock-COUNT-1}`, … whose slot is in the range with this index.
+    /// The hash tag of this partition's keys. With one partition, the tag is `{redlock}`. With several, the hash slots
+    /// are divided into one equal range per partition. The candidates `{redlock-COUNT-0}`, `{redlock-COUNT-1}`, … are
+    /// tried in order, until one hashes into this partition's range.
     var tag: [UInt8] {
         guard count > 1 else { return [UInt8]("{redlock}".utf8) }
         let candidates = (0...).lazy.map { [UInt8]("{redlock-\(count)-\($0)}".utf8) }
@@ -31,7 +34,8 @@ package struct Partition: Hashable, Sendable {
     }
 }
 
-/// How a cluster assigns keys to slots: "Key distribution model" and "Hash tags" in the Redis Cluster specification.
+/// The mapping of keys to cluster slots. See "Key distribution model" and "Hash tags" in the Redis Cluster
+/// specification.
 package enum HashSlot {
     static let count = 16_384
 
@@ -45,7 +49,7 @@ package enum HashSlot {
         return Int(crc) % count
     }
 
-    /// The bytes between the first `{` and the next `}`; nil if there are none.
+    /// Returns the key's hash tag: the bytes between the first `{` and the next `}`, or nil if there are none.
     package static func tag(of key: [UInt8]) -> ArraySlice<UInt8>? {
         guard let open = key.firstIndex(of: UInt8(ascii: "{")),
             let close = key[open...].firstIndex(of: UInt8(ascii: "}")), close > open + 1

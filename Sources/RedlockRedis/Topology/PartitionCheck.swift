@@ -1,14 +1,16 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Keeps clients with different numbers of partitions off a cluster, because they would lock different keys for one name.
+/// Ensures that all clients of a cluster use the same number of partitions. Otherwise they would lock different keys
+/// for the same resource.
 ///
-/// The rule: *the first client stores its number in one key, and every client compares that key before it uses a partition.* A
-/// partition that has a record has passed the check before, so it is also used while the shard with that key does not answer.
+/// The rule: *the first client stores its number in a key, and every client compares its own number with that key
+/// before it uses a partition.* If the shard with that key does not respond, a partition may still be used if it has a
+/// data-loss marker. The marker shows that the partition passed the check earlier.
 enum PartitionCheck {
     enum State {
         case due
-        /// It has begun, and there was no answer.
+        /// The check was sent, but got no reply.
         case unanswered
         case passed
     }
@@ -19,7 +21,8 @@ enum PartitionCheck {
         case unknown(ConnectionFailure)
     }
 
-    /// - Parameter isReadOnly: Whether the client stores no number.
+    /// - Parameter isReadOnly: Whether to only read the number of partitions, without storing this client's number if
+    ///   the key is missing.
     static func questions(_ keys: KeySpace, isReadOnly: Bool) -> [[[UInt8]]] {
         let store = ["SET"].words + [keys.partitionCount] + [String(keys.partition.count), "NX"].words
         return (isReadOnly ? [] : [store]) + [["GET"].words + [keys.partitionCount]]

@@ -1,13 +1,14 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Asks one server a few questions on a connection of its own. Its owner sets the time limit, by closing it.
+/// Sends a few commands (the questions) to one server on a separate connection. A query has no timeout; the caller
+/// cancels it with ``close()``.
 final class Query {
     typealias Completion = (Result<[Reply], ConnectionFailure>) -> Void
 
-    /// The replies to the commands that sign in, and then to the questions.
+    /// The replies received so far: first to `AUTH` and `SELECT`, then to the questions.
     private var replies: [Reply] = []
-    /// Nil while no answer is due.
+    /// The callback for the pending questions; nil if no questions are pending.
     private var answer: Completion?
     private let address: NodeAddress
     private let connectors: Connectors
@@ -21,12 +22,15 @@ final class Query {
         socket = RedisSocket(to: address, by: connectors, expecting: .keys)
     }
 
+    /// Connects, and sends the questions.
+    ///
     /// - Parameters:
-    ///   - onMessage: If it is given, the connection stays open, and it gets the messages of subscriptions.
-    ///   - answer: Called once, with a reply to each question, or with the reason why there is none.
+    ///   - onMessage: Receives Pub/Sub messages. If nil, the connection is closed after the last reply.
+    ///   - answer: Called once, with one reply per question, or with the connection failure.
     func start(onMessage: (([Reply]) -> Void)? = nil, answer: @escaping Completion) {
         var formatter = CommandFormatter()
-        // If signing in fails and is needed, the questions fail too. A Sentinel often needs no password.
+        // Ignore errors from `AUTH`, because many Sentinels need no password. If the server does need one, a failed
+        // `AUTH` is still noticed, because the commands after it fail too.
         let session = address.sessionCommands
         for command in session { socket.write(formatter.format(command)) }
         askAgain(answer: answer)
@@ -70,7 +74,7 @@ final class Query {
         socket.close()
     }
 
-    /// Gives the reason why signing in has failed instead of NOAUTH.
+    /// Replaces a NOAUTH error with the error that `AUTH` returned, and hides the password in any error.
     private func explained(_ reply: Reply, by first: Reply) -> Reply {
         guard case .error(var text) = reply else { return reply }
         if text.hasPrefix("NOAUTH"), case .error(let cause) = first { text = cause }
@@ -78,7 +82,7 @@ final class Query {
     }
 }
 
-/// Why a link does not open.
+/// The reason why a connection could not be opened.
 struct ConnectionFailure: Error, Equatable {
     let reason: String
     let kind: Outage

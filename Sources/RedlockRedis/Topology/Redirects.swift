@@ -1,15 +1,17 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Handles the replies by which a member of a cluster says that the keys are elsewhere.
+/// Handles the redirects and related errors of a Redis cluster.
 ///
-/// After `MOVED` or `CLUSTERDOWN` the connection ends, and the next one finds the owner of the slot. While the slot is being moved,
-/// its owner answers `ASK` for the keys that have gone. The rule: *such a command is sent on to the other server, unless it would set
-/// a key.* So holders renew, but no lock begins on a server whose restarts the client does not watch. `TRYAGAIN` is a
-/// failed vote. A release that gets it is repeated if the move ends soon. Otherwise its key is left to its TTL.
+/// - `MOVED` or `CLUSTERDOWN`: The connection is closed, and the next connection looks up the owner of the slot.
+/// - `ASK`: The slot is migrating, and the key has already moved. The rule: *the command is forwarded to the other
+///   server, unless it would set a key.* So holders can renew, but no lock is acquired on the other server, which the
+///   client does not monitor for restarts.
+/// - `TRYAGAIN`: The vote fails. A release is retried if the migration ends soon; otherwise its key is left to expire.
 final class Redirects: ReplySource {
     private final class Entry {
-        /// Nil if the command may not be redirected, or has been: there is at most one redirect for a command.
+        /// The encoded command, kept so that it can be resent after a redirect. Nil if the command must not be
+        /// redirected. Also nil after the first redirect, because only one is allowed.
         var command: [UInt8]?
         var reply: Reply?
     }
@@ -20,13 +22,14 @@ final class Redirects: ReplySource {
     private let owner: NodeAddress.Endpoint
     private let addressOfMember: (NodeAddress.Endpoint) -> NodeAddress
     private let connectors: Connectors
-    /// The commands whose replies have not been passed on.
+    /// The commands whose replies ``next()`` has not returned yet, oldest first.
     private var entries = Deque<Entry>()
-    /// The entries that the slot's owner has not answered.
+    /// The commands that are waiting for a reply from the slot's owner.
     private var atOwner = Deque<Entry>()
     /// The server to which the slot is moving.
     private var target: (socket: RedisSocket, endpoint: NodeAddress.Endpoint)?
-    /// The entries that the target has not answered; nil for ASKING and the sign-in.
+    /// The commands that are waiting for a reply from the migration target. A nil entry stands for `ASKING`, `AUTH` or
+    /// `SELECT`, whose replies are discarded.
     private var atTarget = Deque<Entry?>()
 
     init(
@@ -53,7 +56,7 @@ final class Redirects: ReplySource {
         target.take()?.socket.close(discardUnsent: discardUnsent)
     }
 
-    /// Takes the replies of the slot's owner.
+    /// Processes the replies from the slot's owner, and follows `ASK` redirects.
     func read(_ reader: ReplyReader) throws(ReplyReader.ProtocolError) {
         while let reply = try reader.next() {
             guard let entry = atOwner.popFirst() else {
@@ -73,7 +76,7 @@ final class Redirects: ReplySource {
         onReplies?(self)
     }
 
-    /// Reads `ASK SLOT HOST:PORT`.
+    /// Returns the endpoint in an `ASK SLOT HOST:PORT` error; nil for any other reply.
     private func redirect(in reply: Reply) -> NodeAddress.Endpoint? {
         guard case .error(let text) = reply, text.hasPrefix("ASK "), let place = text.split(separator: " ").last,
             let colon = place.lastIndex(of: ":")

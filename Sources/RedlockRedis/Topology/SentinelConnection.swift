@@ -1,20 +1,23 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// The connections to one Sentinel that stay open between lookups, so that a confirmation need not dial every Sentinel.
+/// The connections to one Sentinel, which stay open between lookups so that a primary check does not have to dial every
+/// Sentinel.
 final class SentinelConnection {
-    /// The query that no lookup is using.
+    /// The query of an earlier lookup, kept to reuse its connection.
     private var spare: Query?
     private var subscription: Query?
 
-    /// Asks the questions, which must be the same in each call. The caller has the query to itself until ``putBack(_:)``.
+    /// Sends the questions, which must be the same in each call. The caller has exclusive use of the returned query
+    /// until ``putBack(_:)``.
     ///
-    /// - Parameter onSwitch: Gets the Sentinel's announcements of failovers. Nil for no subscription.
+    /// - Parameter onSwitch: Receives the Sentinel's failover announcements. If nil, no subscription is opened.
     func ask(
         _ questions: [[[UInt8]]], at address: NodeAddress, by connectors: Connectors, onSwitch: (([Reply]) -> Void)?,
         answer: @escaping Query.Completion
     ) -> Query {
-        // Whatever has ended or silenced one connection may have silenced the other too.
+        // If the query connection has closed or stopped replying, reopen the subscription too, because the same fault
+        // may have broken it.
         if spare?.isIdle == false { close() }
         if let onSwitch, subscription?.isClosed != false {
             subscription = Query([["SUBSCRIBE", "+switch-master"].words], at: address, by: connectors)

@@ -2,19 +2,20 @@ internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// Asks the Sentinels for the primary.
+/// Asks the Sentinels for the address of the primary.
 ///
-/// A Sentinel may be down, hung, or cut off together with a former primary. The rule: *all Sentinels are asked at once, and the
-/// primary is the first server that half of them name.* A failover needs more than half of the Sentinels, so those that have missed
-/// one are too few.
+/// A Sentinel may be down, hung, or cut off together with a former primary. The rule: *all Sentinels are asked at once,
+/// and the primary is the first server that at least half of them report.* A failover needs more than half of the
+/// Sentinels, so the Sentinels that missed it are too few to agree on the former primary.
 ///
-/// The URL may name only some of the Sentinels. So each is also asked how many of the others it reaches. If that is less than half, its
-/// word confirms nothing, and the server itself must show that it has not been replaced: all its replicas must follow it.
+/// The URL may list only some of the Sentinels. So each Sentinel is also asked how many Sentinels it can reach. A
+/// Sentinel that reaches fewer than half cannot confirm the primary. The server is then accepted as the primary only if
+/// all its replicas still follow it.
 final class SentinelLookup: Lookup {
     private let address: NodeAddress
     private let name: String
     private let known: KnownServers
-    /// One for each Sentinel, until the lookup ends.
+    /// The query to each Sentinel, kept until the lookup ends.
     private var queries: [(sentinel: Int, Query)] = []
     private var named: [Servers] = []
     private var failures: [ConnectionFailure] = []
@@ -40,7 +41,8 @@ final class SentinelLookup: Lookup {
             }
             queries.append((index, query))
         }
-        // All dials may have failed at once.
+        // If connections fail immediately, the lookup can end while the loop above is still adding queries. Call
+        // `close()` again to close those queries.
         if self.finish == nil { close() }
     }
 
@@ -72,7 +74,7 @@ final class SentinelLookup: Lookup {
         } else if named.count + failures.count == all {
             let reasons = failures.map(\.reason) + named.map { "one Sentinel reports \($0.primary.endpoint)" }
             let reason = "\(needed) of \(all) Sentinels must agree on the primary (\(reasons.joined(separator: "; ")))"
-            // A minority that denies this client does not keep it out.
+            // Report access denied only if so many Sentinels deny access that too few are left to agree on the primary.
             let isDenied = failures.count { $0.kind == .denied } > all - needed
             let kind = isDenied ? .denied : failures.first { $0.kind != .denied }?.kind ?? .notReady
             end(with: .failure(ConnectionFailure(reason, kind: kind)))
@@ -95,7 +97,8 @@ final class SentinelLookup: Lookup {
         return servers
     }
 
-    /// Reads `OK 3 usable Sentinels…` or `NOQUORUM 1 usable Sentinels…`. The number includes the Sentinel that was asked.
+    /// Parses the count in `OK 3 usable Sentinels…` or `NOQUORUM 1 usable Sentinels…`. The count includes the Sentinel
+    /// that was asked.
     private static func usableSentinels(in reply: Reply) -> UInt16? {
         switch reply {
         case .status(let text), .error(let text): text.split(separator: " ").dropFirst().first.flatMap { UInt16($0) }
@@ -111,7 +114,8 @@ final class SentinelLookup: Lookup {
         {
             return primary
         }
-        // An operator tells a new Sentinel about the primary after it has started.
+        // Treat an unknown primary as a temporary failure, because an operator may configure a new Sentinel after
+        // starting it.
         guard reply != .null else {
             let reason = "this Sentinel does not monitor a primary named '\(name.printable)'"
             throw ConnectionFailure("\(sentinel): \(reason)", kind: .notReady)
@@ -128,7 +132,7 @@ final class SentinelLookup: Lookup {
         throw ConnectionFailure("\(sentinel): \(reason)", kind: reply.turnsAway ? .turnedAway : .denied)
     }
 
-    /// The message is `NAME OLD-HOST OLD-PORT NEW-HOST NEW-PORT`.
+    /// Handles a `+switch-master` message, whose payload is `NAME OLD-HOST OLD-PORT NEW-HOST NEW-PORT`.
     private func receive(_ message: [Reply]) {
         guard case .text(let text) = message.last, case let words = text.split(separator: " "), words.count == 5,
             words[0] == name, let new = NodeAddress.Endpoint(host: words[3], port: words[4], from: address.endpoint)

@@ -1,22 +1,27 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Whether the Sentinels may be promoting a replica that the primary does not list.
+/// Polls the Sentinels to detect a failover to a replica that is missing from the primary's own list.
 ///
-/// Sentinels remember a replica that is gone, and promote it if it comes back. If the client is then cut off together with the primary,
-/// nothing on its open connection shows that. The rule: *while the Sentinels know more replicas than follow, a probe is evidence only if a
-/// majority of them has named this primary within the last 1.5 s.* So the client asks them every second. It uses open connections for
-/// that, so a quota on new ones does not matter.
+/// Sentinels remember a replica that is gone, and may promote it if it comes back. If a network partition cuts the
+/// client off together with the old primary, the client cannot see this failover on its open connection. So an extra
+/// rule applies while the Sentinels list replicas that do not follow the primary: *a probe (the periodic check of a
+/// connection) confirms the primary only if at least half of the Sentinels have reported this primary within the last
+/// 1.5 s.*
+///
+/// The client therefore asks the Sentinels every second. It reuses open connections, so a quota on new connections does
+/// not matter.
 final class SentinelWatch {
     private static let interval = Nanoseconds.seconds(1)
     private static let lifetime = Nanoseconds.milliseconds(1_500)
-    /// The lookups go on for this long after a probe, so that a client with few requests finds a recent answer too.
+    /// The client keeps polling the Sentinels for this long after its last probe (connection check). So a recent result
+    /// is available even if requests are rare.
     private static let idleTime = Nanoseconds.seconds(16)
 
     private let loop: EventLoop
-    /// The last answer of a majority, and when it was asked.
+    /// The primary that at least half of the Sentinels last reported, and the start time of that lookup.
     private var confirmed: (primary: NodeAddress.Endpoint, askedAt: Int64)?
-    /// Nil while no lookups are repeated.
+    /// The factory for lookups and the time at which polling stops; nil while not polling.
     private var repetition: (makeLookup: () -> SentinelLookup, until: Int64)?
     private var lookup: SentinelLookup?
 
@@ -31,7 +36,7 @@ final class SentinelWatch {
         return confirmed.primary == primary && loop.time.nanoseconds <= confirmed.askedAt + Self.lifetime.count
     }
 
-    /// Begins to repeat lookups, or goes on for longer.
+    /// Starts polling the Sentinels, or extends the polling by `idleTime` from now.
     func keepAsking(by makeLookup: @escaping () -> SentinelLookup) {
         let wasIdle = repetition == nil
         repetition = (makeLookup, loop.time.nanoseconds + Self.idleTime.count)
@@ -43,7 +48,7 @@ final class SentinelWatch {
         guard let repetition, now < repetition.until else { return close() }
         lookup?.close()
         lookup = repetition.makeLookup()
-        // The lookup records its result by itself.
+        // No completion is needed, because the lookup calls `record(_:askedAt:)` itself.
         lookup?.start { _ in }
         loop.perform(at: now + Self.interval.count) { [self] in askAgain() }
     }

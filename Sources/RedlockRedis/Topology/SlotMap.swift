@@ -1,22 +1,23 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// The reply to `CLUSTER SLOTS`, which Redis, Valkey and the managed services all have.
+/// A parsed reply to `CLUSTER SLOTS`, a command that Redis, Valkey and the managed services all support.
 struct SlotMap {
     struct Member: Hashable {
         let endpoint: NodeAddress.Endpoint
-        /// The name that it announces beside its IP address.
+        /// The host name that the member announces in addition to its IP address.
         let hostName: String?
     }
 
-    /// The most members that a client remembers.
+    /// Maximum number of cluster members that a client caches.
     static let maximumMembers = 16
 
     private var ranges: [(slots: ClosedRange<Int64>, owner: Member, replicas: Int)] = []
-    /// Some of the primaries and replicas.
+    /// A random sample of the cluster's primaries and replicas, at most ``maximumMembers``. The member that sent the
+    /// reply comes first, if the reply lists it.
     private(set) var members: [Member] = []
 
-    /// - Parameter sender: The member that was asked.
+    /// - Parameter sender: The cluster member that sent the reply.
     init(_ reply: Reply, from sender: NodeAddress.Endpoint) throws(ConnectionFailure) {
         if case .error(let text) = reply {
             throw ConnectionFailure("\(sender): CLUSTER SLOTS: \(text)", kind: reply.isDenial ? .denied : .turnedAway)
@@ -29,13 +30,15 @@ struct SlotMap {
             guard case .list(let parts) = entry, parts.count >= 3, case .integer(let first) = parts[0],
                 case .integer(let last) = parts[1], first <= last, let owner = Member(parts[2], from: sender)
             else {
-                // A member that has lost its address has the port 0. That concerns only its own slots.
+                // Skip an invalid entry, so that only its own slots are affected. For example, a member that has lost
+                // its address is listed with port 0.
                 continue
             }
             ranges.append((first...last, owner, parts.count - 3))
             all.formUnion(parts[2...].compactMap { Member($0, from: sender) })
         }
-        // A server that is alone does not know its host, and it may be behind a port mapping.
+        // In a cluster of one server, use the address that was dialled. Such a server reports an empty host, and its
+        // port may be wrong behind a port mapping.
         if all.count == 1, case .list(let entry) = entries[0], case .list(let member) = entry.last,
             member.first == .text("")
         {
@@ -49,12 +52,12 @@ struct SlotMap {
 
     func owner(of slot: Int) -> Member? { ranges.first { $0.slots.contains(Int64(slot)) }?.owner }
 
-    /// The number of the owner's replicas that the cluster does not consider failed.
+    /// Returns the number of replicas of the slot's owner, excluding replicas that the cluster has marked as failed.
     func replicas(of slot: Int) -> Int { ranges.first { $0.slots.contains(Int64(slot)) }?.replicas ?? 0 }
 }
 
 extension SlotMap.Member {
-    /// Reads `[host, port, id, [name, value, …]]`.
+    /// Parses a member in the form `[host, port, id, [name, value, …]]`.
     fileprivate init?(_ reply: Reply, from sender: NodeAddress.Endpoint) {
         guard case .list(let parts) = reply, parts.count >= 2, case .integer(let port) = parts[1] else { return nil }
         let host = if case .text(let text) = parts[0] { text } else { "" }

@@ -6,6 +6,6 @@ let libmariadbLibrary = unsafe DynamicLibrary(redlock_libmariadb(), package: "li
     unsafe redlock_libmariadb_load(&$0)
 }
 
-/// The functions of libmariadb. Use them only if the library has no failure.
+/// The functions of libmariadb. Call them only if `libmariadbLibrary.failure` is nil.
 var libmariadb: redlock_libmariadb { libmariadbLibrary.functions }
 #endif

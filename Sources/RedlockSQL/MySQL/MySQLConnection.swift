@@ -3,24 +3,24 @@ internal import CRedlockMariaDB
 internal import RedlockCore
 internal import RedlockIO
 
-/// A connection by MariaDB's client library and its non-blocking calls. A transaction is one text with many statements, which costs
-/// one round trip.
+/// A connection that uses the non-blocking API of MariaDB's client library. Each transaction is sent as one
+/// multi-statement query, so it costs one round trip.
 ///
-/// The library has a stack of its own for each connection. A call that would have to wait returns what it waits for, and goes on
-/// when that has come.
+/// The library runs each connection on a separate stack. A call that would block returns the socket events that it
+/// needs, and is resumed when one of those events occurs.
 @safe final class MySQLConnection: SQLConnection {
     private enum Phase {
         case dialling
-        /// The session gets its settings, and the permissions of its user are checked.
+        /// Applying the session settings and checking the user's permissions.
         case preparing
         case idle
         case running
-        /// A statement failed, and ROLLBACK is under way.
+        /// A statement failed, and a ROLLBACK is in flight.
         case rollingBack(SQLFailure)
         case closed
     }
 
-    /// A call that may have to wait for the server.
+    /// A call of the client library that may have to wait for the server.
     private enum Call {
         case query
         case nextResult
@@ -35,19 +35,21 @@ internal import RedlockIO
     private var handle: MySQLHandle?
     private var socket: ForeignSocket?
     private var call: Call?
-    /// What the call waits for, in the library's bits.
+    /// The socket events that the current call is waiting for, as `MYSQL_WAIT_*` flags.
     private var waited: Int32 = 0
-    /// The text of the query under way, which the library reads from.
+    /// The text of the query in flight. The library reads from this buffer while it sends the query.
     private var text: UnsafeMutableBufferPointer<CChar>?
-    /// The statement that each missing result belongs to; nil for those that begin or end a transaction.
+    /// For each pending result, the index of the statement that it belongs to; nil for the SQL that begins or ends a
+    /// transaction.
     private var statementIndices: ArraySlice<Int?> = []
     private var results: [SQLResult] = []
     /// The result of ``MySQLStatements/server``.
     private var server: SQLResult?
     private var dialect = MySQLStatements.Dialect()
-    /// The position of ``SQLStatement/serverInfo`` in the transaction under way.
+    /// The index of ``SQLStatement/serverInfo`` in the current transaction.
     private var serverInfoIndex: Int?
-    /// Whether the last facts counted a replica. The next ones then follow a ``MySQLStatements/heartbeat``.
+    /// Whether the last server info reported a replica. If so, a ``MySQLStatements/heartbeat`` is sent before the next
+    /// server info query.
     private var hasReplicas = false
 
     var canListen: Bool { false }
@@ -69,7 +71,8 @@ internal import RedlockIO
     func close(discardUnsent: Bool) {
         if case .closed = phase { return }
         phase = .closed
-        // The library says goodbye to the server. That must not wait for a server that does not read.
+        // The library sends a quit message when it closes, which could block if the server has stopped reading. So if a
+        // call is pending, shut down the socket's sending side first.
         if call != nil { socket?.finishSending() }
         socket?.close(discardUnsent: discardUnsent)
         socket = nil
@@ -120,11 +123,12 @@ extension MySQLConnection {
 
 extension MySQLConnection {
     func run(_ statements: [SQLStatement]) {
-        // The server reads one query at a time.
+        // The server accepts only one query at a time.
         guard case .idle = phase else { return }
         phase = .running
         serverInfoIndex = statements.firstIndex(of: .serverInfo)
-        // A heartbeat that fails is not repeated, so that the next facts can show why.
+        // Reset `hasReplicas`, so that a failed heartbeat is not repeated. The next server info query then runs without
+        // a heartbeat, so it can succeed and report what is wrong with the server.
         let needsHeartbeat = serverInfoIndex != nil && exchange(&hasReplicas, with: false)
         var texts = (needsHeartbeat ? [MySQLStatements.heartbeat] : []) + ["START TRANSACTION", MySQLStatements.server]
         var statementIndices: [Int?] = texts.map { _ in nil }
@@ -148,14 +152,15 @@ extension MySQLConnection {
         work(isStart: true)
     }
 
-    /// The socket is ready for what a call waits for.
+    /// Resumes the pending call when the socket is ready.
     private func handleReadiness() {
-        // Nothing was asked, so it is the end: the server stops, or the connection was idle for too long.
+        // If the socket is readable with no query in flight, the server has closed the connection (shutdown or idle
+        // timeout).
         guard call != nil else { return end("the server closed the connection", kind: .unreachable) }
         work(isStart: false)
     }
 
-    /// Makes one call after the other, until one has to wait or all results are there.
+    /// Runs library calls in sequence, until a call would block or all results are received.
     private func work(isStart: Bool) {
         var isStart = isStart
         while let call, let handle {
@@ -173,7 +178,8 @@ extension MySQLConnection {
         finish()
     }
 
-    /// Begins a call, or goes on with it. The status says what it waits for; 0 if it is done.
+    /// Starts or resumes a library call. The returned status has the socket events to wait for, or is 0 if the call has
+    /// finished.
     private func proceed(
         with call: Call, isStart: Bool, connection: UnsafeMutablePointer<MYSQL>
     ) -> (status: Int32, hasFailed: Bool) {
@@ -204,7 +210,7 @@ extension MySQLConnection {
         }
     }
 
-    /// The call that follows; nil after the last result.
+    /// Returns the library call to make after `call`; nil after the last result.
     private func next(after call: Call, connection: UnsafeMutablePointer<MYSQL>) -> Call? {
         if call != .storeResult {
             if unsafe libmariadb.mysql_field_count(connection) > 0 { return .storeResult }
@@ -239,7 +245,8 @@ extension MySQLConnection {
         call = nil
         switch phase {
         case .preparing where message.isReadOnly:
-            // The handshake says why.
+            // Treat the connection as open although the server is read-only. The handshake that follows will detect and
+            // report the read-only mode.
             finish()
         case .preparing where !message.isOfConnection:
             end(message.failure(of: nil).reason, kind: message.failure(of: nil).outage)

@@ -4,32 +4,34 @@ internal import RedlockIO
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// An open connection of the client library. It is closed with its last reference.
+/// Owns an open libmariadb connection, and closes the connection in `deinit`.
 @safe final class MySQLHandle {
     let pointer: UnsafeMutablePointer<MYSQL>
-    /// When the name lookup had ended, on the `BootClock`.
+    /// The time at which the DNS lookup finished, on the `BootClock`.
     private(set) var resolvedAt: Int64?
     private var hasTimedOut = false
     private var lacksTLS = false
 
     private static let noTLS = DialFailure("the server does not offer TLS", kind: .denied)
 
-    /// Without a CA file, version 3.4 of the library sends the hash of the password to a server with a self-signed certificate.
+    /// The path of the system's CA file, which is the default for verifying a server's certificate. A default is
+    /// needed: without a CA file, libmariadb 3.4 would send the password hash even to a server with a self-signed
+    /// certificate.
     private static let systemAuthorities =
         environmentVariable("SSL_CERT_FILE")
         ?? ["/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"].first { unsafe access($0, R_OK) == 0 }
         ?? "/etc/ssl/certs/ca-certificates.crt"
 
-    /// Whether the library is ready. It makes the process ignore SIGPIPE.
+    /// Whether libmariadb was initialized. As a side effect, the initialization makes the process ignore SIGPIPE.
     private static let isReady = libmariadb.mysql_server_init(0, nil, nil) == 0
 
     private init(_ pointer: UnsafeMutablePointer<MYSQL>) { unsafe self.pointer = unsafe pointer }
 
     deinit { unsafe libmariadb.mysql_close(pointer) }
 
-    /// Connects, and blocks for that long.
+    /// Connects to the server. Blocks until the connection is open or has failed.
     ///
-    /// - Parameter name: Names the connection on the server.
+    /// - Parameter name: The connection name that the server shows.
     static func connect(to address: NodeAddress, name: String, blocks: Bool = false) throws(DialFailure) -> MySQLHandle
     {
         if let failure = libmariadbLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
@@ -40,7 +42,8 @@ internal import RedlockPlatform
         handle.setOptions(for: address, name: name, blocks: blocks)
         guard handle.open(host: host, port: port, as: address) else {
             guard !handle.lacksTLS else { throw noTLS }
-            // The library says only that it could not connect.
+            // The library reports only that it could not connect, so check separately whether the port refuses
+            // connections.
             let isRefused =
                 !handle.hasTimedOut && [2_002, 2_003].contains(handle.message.code)
                 && SocketAddress.isRefused(host: host, port: port)
@@ -51,7 +54,8 @@ internal import RedlockPlatform
         return handle
     }
 
-    /// Connects step by step, because the blocking call does not show when its name lookup has ended. Returns whether it succeeded.
+    /// Connects, and returns whether that succeeded. Uses the non-blocking API, because the blocking call does not
+    /// reveal when the DNS lookup finished.
     private func open(host: String, port: UInt16, as address: NodeAddress) -> Bool {
         let texts: [String?] = [host, address.user, address.password, address.databaseName]
         return unsafe withCStrings(texts.map { $0 ?? "" }) { copies in
@@ -71,28 +75,32 @@ internal import RedlockPlatform
         }
     }
 
-    /// Unless it verifies certificates, the library signs in to a server without TLS in clear text. So inspect the greeting before it does.
+    /// Peeks at the server's greeting, and shuts down the socket unless the server offers TLS. With certificate
+    /// verification off, the library would otherwise authenticate in clear text.
     private func hangUpUnlessTLSIsOffered() {
         var entry = pollfd(fd: unsafe libmariadb.mysql_get_socket(pointer), events: Int16(POLLIN), revents: 0)
         _ = unsafe poll(&entry, 1, Int32(SQLTable.timeoutSeconds) * 1_000)
-        // Reading would clear the error of a failed connect, which the library reports.
+        // Do not read after a failed connect: reading would clear the socket error before the library can report it.
         guard entry.revents & Int16(POLLERR) == 0 else { return }
         var bytes = [UInt8](repeating: 0, count: 512)
         let count = unsafe recv(entry.fd, &bytes, bytes.count, Int32(MSG_PEEK | MSG_DONTWAIT))
         let offersTLS = Self.offersTLS(greeting: bytes.prefix(max(count, 0)))
         lacksTLS = offersTLS == false
-        // The library can still read an error that came instead of a greeting.
+        // Also shut down the socket if the server sent an error instead of a greeting. The library can still read that
+        // error after the shutdown.
         if offersTLS != true { shutdown(entry.fd, Int32(SHUT_RDWR)) }
     }
 
-    /// Nil if the bytes are no greeting.
+    /// Whether the server's greeting offers TLS; nil if the bytes are not a greeting.
     private static func offersTLS(greeting: ArraySlice<UInt8>) -> Bool? {
-        // After the header: the versions of protocol and server, a zero, 13 bytes about the session, and the capabilities, low byte first.
+        // After its 4-byte header, the greeting has the protocol version, the null-terminated server version, 13 bytes
+        // of session data, and the capability flags (low byte first).
         let highByte = greeting.dropFirst(4).drop { $0 != 0 }.dropFirst(15).first
         return highByte.map { Int32($0) << 8 & CLIENT_SSL != 0 }
     }
 
-    /// Waits for what the library needs, and returns what has happened. Only the TCP connect has to wait until it can write.
+    /// Blocks until the socket is ready or the wait times out, and returns the event as `MYSQL_WAIT_*` flags. The
+    /// library waits for writability only during the TCP connect.
     private func wait(for awaited: Int32) -> Int32 {
         let isConnecting = awaited & MYSQL_WAIT_WRITE != 0
         var entry = pollfd(
@@ -109,13 +117,14 @@ internal import RedlockPlatform
         unsafe redlock_mysql_set_program(libmariadb, pointer, name)
         _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_NONBLOCK, nil)
         _ = unsafe libmariadb.mysql_options(pointer, MYSQL_SET_CHARSET_NAME, "utf8mb4")
-        // Otherwise the name `localhost` would mean a Unix socket.
+        // Force TCP, because the library would treat the host name `localhost` as a Unix socket.
         set(MYSQL_OPT_PROTOCOL, MYSQL_PROTOCOL_TCP.rawValue)
         set(MYSQL_OPT_CONNECT_TIMEOUT, UInt32(SQLTable.timeoutSeconds))
-        // A link has its own deadlines.
+        // Only blocking connections need a read timeout. Connections on the event loop have their own deadlines.
         if blocks { set(MYSQL_OPT_READ_TIMEOUT, UInt32(SQLTable.timeoutSeconds)) }
         set(MYSQL_OPT_LOCAL_INFILE, 0 as UInt32)
-        // Later versions of the library have other defaults. Despite its name, ENFORCE accepts a server without TLS.
+        // Set both TLS options explicitly, because their defaults differ between library versions. Despite its name,
+        // `MYSQL_OPT_SSL_ENFORCE` only enables TLS: the library still accepts a server without TLS.
         set(MYSQL_OPT_SSL_ENFORCE, (address.tls != nil || address.prefersTLS ? 1 : 0) as Int8)
         set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, (address.tls?.acceptsAnyCertificate == false ? 1 : 0) as Int8)
         guard let tls = address.tls else { return }

@@ -2,28 +2,30 @@
 internal import RedlockPlatform
 internal import RedlockCore
 
-/// An error of the server or of its client library, and what it means for a lock.
+/// An error from the server or the client library, with its mapping to Redlock's kinds of failure.
 struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
-    /// Numbers from 2000 to 2999, and from 5000 on, are those of the client library.
+    /// The error number. The client library uses 2000 to 2999, and 5000 and above.
     let code: UInt32
     let text: String
 
     private var isOfLibrary: Bool { (2_000..<3_000).contains(code) || code >= 5_000 }
 
-    /// Whether the connection is over: the library lost it, or the server stops or was told to end it.
+    /// Whether the error ends the connection: the library lost the connection, the server is shutting down, or the
+    /// connection was killed.
     var isOfConnection: Bool { isOfLibrary || [1_053, 1_079, 1_927].contains(code) }
 
-    /// Whether the server takes no writes now.
+    /// Whether the server rejected a write because it is in read-only mode.
     var isReadOnly: Bool { [1_290, 1_836].contains(code) }
 
     var description: String { "MySQL error \(code): \(text.printable)" }
 
-    /// Why a connection was not made, or ended.
+    /// This error, converted to the ``DialFailure`` that is reported for a failed or lost connection.
     var outage: DialFailure {
-        // CR_SSL_CONNECTION_ERROR also covers a connection that breaks during the handshake.
+        // Check the text too, because 2026 (CR_SSL_CONNECTION_ERROR) is also reported if the connection breaks during
+        // the TLS handshake.
         let isTLSMismatch = code == 2_026 && ["certificate", "does not support"].contains(where: text.contains)
         guard !isOfLibrary else { return DialFailure(text.printable, kind: isTLSMismatch ? .denied : .unreachable) }
-        // Three kinds of denied access, an unknown database, and a locked account on MySQL and on MariaDB.
+        // The codes mean: access denied (three variants), unknown database, and account locked (MySQL, MariaDB).
         let isDenied = [1_044, 1_045, 1_698, 1_049, 3_118, 4_151].contains(code)
         return DialFailure(
             failure(of: nil).reason, kind: isOfConnection ? .unreachable : isDenied ? .denied : .turnedAway)
@@ -36,7 +38,7 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
         }
         if isReadOnly { return failure(.server, text, .replica) }
         switch code {
-        // A deadlock; a row that was changed meanwhile.
+        // A concurrently modified row (1020) or a deadlock (1213).
         case 1_020, 1_213: return failure(.transient, text)
         case 1_205:
             return failure(.statement, "MySQL error \(code): \(SQLServer.locked)")
@@ -45,7 +47,7 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
         case 1_176: return failure(.server, "MySQL error \(code): \(SQLServer.keyMissing)")
         case 1_146: return failure(.server, "\(text); create the table with `redlock init`", .denied)
         case 1_054, 1_136: return failure(.server, "\(text); the table redlock has an incompatible format")
-        // Values that do not fit.
+        // A duplicate key, or a value that is invalid for its column.
         case 1_062, 1_264, 1_292, 1_406: return failure(.statement, text)
         case 1_792:
             return failure(

@@ -1,13 +1,16 @@
 #if MySQL
 internal import RedlockCore
 
-/// The statements for MariaDB and MySQL, as text. They keep to what the manuals of both describe.
+/// The SQL text for MariaDB and MySQL. The statements use only behavior that the manuals of both servers document.
 ///
-/// Times are those of `UTC_TIMESTAMP(6)`, because `NOW()` is local time. It is the start of the statement, so a key that was waited
-/// for lasts a little less long, but no less than from the moment it was asked for.
+/// All times come from `UTC_TIMESTAMP(6)`, because `NOW()` is local time. `UTC_TIMESTAMP` returns the start time of the
+/// statement, so a key's TTL is already running while the statement waits for a row lock. That is safe, because the
+/// client counts the TTL from an even earlier time: when it sent the command.
 enum MySQLStatements {
-    /// Settings of a session, whatever those of its user are. A transaction that waits for a row keeps all commands of this client
-    /// waiting; the shortest limit for that is one second. The same holds for a table that a backup has locked.
+    /// The session settings, which override the user's defaults.
+    ///
+    /// A wait for a row lock or a table lock (during a backup, for example) delays all commands of this client. So
+    /// these waits are limited to 1 s, the shortest timeout that the server allows.
     static let settings = [
         "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED",
         """
@@ -18,36 +21,41 @@ enum MySQLStatements {
         """,
     ]
 
-    /// They change nothing, and fail if the user lacks a permission or the table is missing.
+    /// Statements that change nothing, but fail if the user lacks a permission or the table is missing.
     static let permissions = [
         "EXPLAIN UPDATE redlock SET token = token WHERE FALSE", "EXPLAIN DELETE FROM redlock WHERE FALSE",
         "EXPLAIN INSERT INTO redlock SELECT * FROM redlock WHERE FALSE",
     ]
 
-    /// Names the server of a transaction. It fails if the table has lost its primary key since the last probe, and keeps the key
-    /// there until the commit. Without the key, every acquire would insert a row of its own.
+    /// A query that identifies the server on which a transaction runs.
+    ///
+    /// The query also makes sure that the table has its primary key. Without that key, two clients could each insert a
+    /// row for the same lock. `FORCE INDEX` fails if the key is missing, and after this query nobody can drop the key
+    /// until the commit.
     static let server =
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
-    /// Sends the replicas a change, unless another client has just done so.
+    /// A dummy write that lets the server notice a disconnected replica. The statement changes the unused expiry of the
+    /// table's version row, unless another client has just done so.
     ///
-    /// The server finds out that a replica has left only when a second write to it fails. On an idle server, a promoted replica would stay
-    /// in the count until a holder's second renewal, which is too late for a reclaim. Nothing reads the expiry of the version row.
+    /// In a failover, the promoted replica disconnects from the old primary. The old primary notices this only after it
+    /// has tried to send the replica two writes. On an idle server without the dummy write, those two writes would be a
+    /// holder's next two renewals. By then it is too late for the holder to reclaim its lock on the new primary.
     static let heartbeat = """
         UPDATE redlock SET expires = UTC_TIMESTAMP(6) - INTERVAL 1 DAY WHERE resource = ''
         AND NOT TIMESTAMPDIFF(MICROSECOND, expires, UTC_TIMESTAMP(6) - INTERVAL 1 DAY) BETWEEN 0 AND 400000
         """
 
-    /// The servers differ in where they keep their status.
+    /// Selects MariaDB or MySQL syntax. The two servers keep their status variables in different schemas.
     struct Dialect: Hashable {
         var isMariaDB = true
 
     }
 
-    /// What to do if the user lacks a permission.
+    /// The advice that error messages give if the user lacks a permission.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
 
-    /// Makes the table. Users need permission to use it.
+    /// The statements that create the table. Users must be granted access separately.
     static let table = """
         CREATE TABLE redlock (
             resource VARBINARY(1024) NOT NULL PRIMARY KEY,
@@ -61,7 +69,8 @@ enum MySQLStatements {
 
     static let clock = "SELECT \(microseconds("UTC_TIMESTAMP(6)"))"
 
-    /// See ``BlockingTable/forgetCounters(upTo:prefix:after:isDry:)``.
+    /// Returns the SQL that deletes one page of old fencing counters. See
+    /// ``BlockingTable/forgetCounters(upTo:prefix:after:isDry:)``.
     static func forgetCounters(upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool) -> [String] {
         let hasCounter = "number > 0 AND LEFT(resource, \(prefix.count)) = \(literal(prefix))"
         let isOld = "\(hasCounter) AND number <= \(horizon) AND expires < UTC_TIMESTAMP(6)"
@@ -71,7 +80,8 @@ enum MySQLStatements {
             + ["SELECT @numbers, \(isDry ? "CAST(@old AS SIGNED)" : "ROW_COUNT()"), HEX(@last)"]
     }
 
-    /// The texts for a statement. Its result has the columns of all rows, and the number of all rows that were changed.
+    /// Returns the SQL texts that implement a statement. Their results are merged into one ``SQLResult``: the rows are
+    /// concatenated, and the counts of changed rows are added.
     static func texts(for statement: SQLStatement, dialect: Dialect) -> [String] {
         switch statement {
         case .acquire(let key, let ownerID, let milliseconds, let label, let isContended):
@@ -86,7 +96,8 @@ enum MySQLStatements {
         case .shorten(let key, let ownerID, let milliseconds):
             ["UPDATE redlock SET expires = \(end(milliseconds)) WHERE \(own(key, ownerID: ownerID))"]
         case .raise(let key, let ownerID, let token):
-            // A table that is being changed cannot be read, but a copy of its row can.
+            // A subquery cannot read the table that is being updated, so read the low-water mark through a derived
+            // table.
             [
                 """
                 UPDATE redlock SET number = \(token) WHERE \(own(key, ownerID: ownerID)) AND IF(number > 0, number, COALESCE(
@@ -104,7 +115,7 @@ enum MySQLStatements {
         case .clear(let key, let ownerID):
             ["\(freeing) WHERE resource = \(literal(key)) AND token = '\(ownerID)'"]
         case .free(let key, let ownerID):
-            // A DELETE would cause deadlocks with clients that insert the same key.
+            // Free the row with an UPDATE, because a DELETE would deadlock with clients that insert the same key.
             ["\(freeing) WHERE \(own(key, ownerID: ownerID))"]
         case .write(let key, let value, let milliseconds):
             [
@@ -132,7 +143,7 @@ enum MySQLStatements {
                 "UPDATE redlock SET holder = \(literal(text.utf8)) WHERE resource = '' AND holder = \(literal(earlier.utf8))"
             ]
         case .clean(let cursor):
-            // An expired key stays for some seconds, because a waiter often takes it.
+            // Keep an expired row for 10 s, because a waiting client often acquires the same key and reuses the row.
             [
                 findPage(after: cursor),
                 deletePage(after: cursor, where: "number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
@@ -144,7 +155,7 @@ enum MySQLStatements {
 
     private static let remaining = "CEIL(TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), expires) / 1000)"
 
-    /// Without quotes and backslashes, so that no setting changes its meaning.
+    /// Returns a hexadecimal literal. Such a literal needs no escaping, so no server setting can change its meaning.
     private static func literal(_ bytes: some Sequence<UInt8>) -> String { "x'\(bytes.hexadecimal)'" }
 
     private static func microseconds(_ time: String) -> String { "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', \(time))" }
@@ -164,14 +175,19 @@ enum MySQLStatements {
     private static let freeing = "UPDATE redlock SET token = '', expires = '1970-01-01'"
     private static let insert = "INSERT INTO redlock (resource, token, expires, holder)"
 
-    /// A key that another owner ID holds is left as it is. The owner ID is assigned first.
+    /// The clause that overwrites an existing row, unless another owner ID holds the key. `token` must be assigned
+    /// first, because the other two assignments test its new value.
     private static let update = """
         ON DUPLICATE KEY UPDATE token = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(token), redlock.token),
         expires = IF(redlock.token = VALUES(token), VALUES(expires), redlock.expires),
         holder = IF(redlock.token = VALUES(token), VALUES(holder), redlock.holder)
         """
 
-    /// A release is an acquire that ended in 1970. It succeeds if its owner ID holds the key before, and an acquire if it does after.
+    /// Returns the SQL for several acquires and releases in one INSERT. A release is written as an acquire that expired
+    /// in 1970.
+    ///
+    /// A release has succeeded if its owner ID held the key before the INSERT. An acquire has succeeded if its owner ID
+    /// holds the key after the INSERT.
     private static func together(_ changes: [SQLChange]) -> [String] {
         func holders(of changes: [SQLChange]) -> [String] {
             let keys = changes.map { literal($0.key) }.joined(separator: ",")
@@ -191,13 +207,15 @@ enum MySQLStatements {
         return holders(of: changes.filter { !$0.isAcquire }) + [change] + holders(of: changes.filter(\.isAcquire))
     }
 
-    /// Without contention it is one statement, which locks the row even if it refuses. With contention, a row that another client
-    /// is taking is left to that client.
+    /// Returns the SQL for an acquire, in one of two forms:
     ///
-    /// - Parameter values: The owner ID, the expiry and the holder.
+    /// - Without `isContended`: a single statement, which locks the row even if the acquire is refused.
+    /// - With `isContended`: two statements, which skip a row that another client is acquiring.
+    ///
+    /// - Parameter values: The SQL expressions for the owner ID, the expiry and the holder's label.
     private static func acquire(_ key: String, values: String, isContended: Bool) -> [String] {
         guard isContended else { return ["\(insert) VALUES (\(key), \(values)) \(update)"] }
-        // A variable joins the statements: an UPDATE of a join can crash MariaDB 10.11.
+        // Use two statements and a variable, because an UPDATE with a join can crash MariaDB 10.11.
         return [
             """
             SET @expired = (SELECT 1 FROM redlock WHERE resource = \(key) AND expires <= UTC_TIMESTAMP(6)
@@ -210,16 +228,22 @@ enum MySQLStatements {
         ]
     }
 
-    /// For the columns, see ``Handshake/init(facts:)``.
+    /// Returns the server info query. For its columns, see ``Handshake/init(serverInfo:lookupTime:)``. Notes on the
+    /// columns:
     ///
-    /// The server counts its uptime in whole seconds, from a second that it keeps. A replica cannot have the `server_id` of its
-    /// primary. It is known by `read_only` alone, because a server that replicates other databases is a valid node.
-    /// MySQL shows its replicas only to users with the PROCESS privilege, so with a binary log, a count of zero says nothing.
+    /// - The process identity includes the start time, `UNIX_TIMESTAMP() - uptime`. The uptime is counted in whole
+    ///   seconds from a fixed start time, so the difference is constant until a restart.
+    /// - The server identity includes `server_id`, which always differs between a replica and its primary.
+    /// - A server is reported as a replica only if `read_only` is on. Replication alone is not enough, because a valid
+    ///   node may replicate other databases.
+    /// - On MySQL with the binary log on, a replica count of zero is reported as unknown, because only users with the
+    ///   PROCESS privilege can see replicas.
     private static func serverInfo(_ dialect: Dialect) -> [String] {
         let isMariaDB = dialect.isMariaDB
         let schema = isMariaDB ? "information_schema" : "performance_schema"
         let table = "WHERE table_schema = DATABASE() AND table_name = 'redlock'"
-        // Versions before 8.0.22 lack this table, and skip the comment.
+        // Put this subquery in a version comment (`/*!80022 … */`), so that MySQL before 8.0.22 skips it. Those
+        // versions lack `performance_schema.processlist`.
         let senders =
             " /*!80022 + (SELECT COUNT(*) FROM performance_schema.processlist WHERE command LIKE 'Binlog Dump%') */"
         let text = """
@@ -245,16 +269,18 @@ enum MySQLStatements {
         return [text]
     }
 
-    /// Sets `@last` to the last key of the page after a key, which is given as hexadecimal digits.
+    /// Returns the SQL that sets `@last` to the last key of the next page. The page starts after `cursor`, a key in
+    /// hexadecimal.
     private static func findPage(after cursor: String) -> String {
-        // The subquery of a SET would lock the rows that it reads, and cause deadlocks with clients that take them.
+        // Use SELECT INTO, not SET: a subquery in a SET would lock the rows that it reads, and deadlock with clients
+        // that acquire those keys.
         """
         SELECT MAX(resource) INTO @last FROM
         (SELECT resource FROM redlock WHERE \(follows(cursor)) ORDER BY resource LIMIT \(Cleaning.pageRows)) AS page
         """
     }
 
-    /// Gives a statement half of the time of a clean-up. MySQL can limit only a SELECT.
+    /// Limits a statement to half of the clean-up's timeout. MySQL, unlike MariaDB, can limit only a SELECT.
     private static func limited(_ text: String, dialect: Dialect) -> String {
         let milliseconds = Cleaning.longestMilliseconds / 2
         if dialect.isMariaDB { return "SET STATEMENT max_statement_time = \(Double(milliseconds) / 1_000) FOR \(text)" }
@@ -269,9 +295,10 @@ enum MySQLStatements {
 
     private static func page(after cursor: String) -> String { "\(follows(cursor)) AND resource <= @last" }
 
-    /// Deletes the rows of the page that meet a condition.
+    /// Returns the SQL that deletes the rows of the page that match `condition`.
     ///
-    /// A row that another transaction has locked is left alone. A plain DELETE would wait for any such row of the page.
+    /// Rows that another transaction has locked are skipped. A plain DELETE would wait for every locked row in the
+    /// page.
     private static func deletePage(after cursor: String, where condition: String) -> String {
         """
         DELETE line FROM (SELECT resource FROM redlock FORCE INDEX (PRIMARY) WHERE \(page(after: cursor)) AND \(condition)

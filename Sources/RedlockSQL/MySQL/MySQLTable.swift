@@ -29,7 +29,8 @@ struct MySQLTable: BlockingTable {
                 + "VALUES ('', '\(SQLServer.tableVersion)', '1970-01-01', 'restored')")
     }
 
-    /// `FORCE INDEX` fails on a view, by which another user could run code as this one.
+    /// Lists unexpired keys. `FORCE INDEX` makes the query fail if `redlock` is a view. Views must be rejected, because
+    /// a view could run another user's code with this user's permissions.
     func liveKeys(from start: [UInt8], limit: Int) throws(SQLTable.Failure) -> SQLResult {
         try run(
             """

@@ -6,6 +6,6 @@ let libpqLibrary = unsafe DynamicLibrary(redlock_libpq(), package: "libpq5, vers
     unsafe redlock_libpq_load(&$0)
 }
 
-/// The functions of libpq. Use them only if the library has no failure.
+/// The functions of libpq. Call them only if `libpqLibrary.failure` is nil.
 var libpq: redlock_libpq { libpqLibrary.functions }
 #endif

@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// A statement as it is sent: prepared or as text, with its parameters.
+/// One query to send to PostgreSQL: a prepared statement or SQL text, with its parameters.
 enum PostgreSQLCall {
     enum Parameter {
         case text(String)
@@ -12,7 +12,7 @@ enum PostgreSQLCall {
 }
 
 extension SQLStatement {
-    /// The calls for this statement. The result of the last one is that of the statement.
+    /// Returns the PostgreSQL queries that implement this statement. The last query provides the statement's result.
     func postgreSQLCalls(_ subscriptions: inout PostgreSQLSubscriptions) -> [PostgreSQLCall] {
         func own(_ statement: PostgreSQLStatements.Name, _ key: [UInt8], _ ownerID: OwnerID, _ number: Int64)
             -> [PostgreSQLCall]
@@ -39,7 +39,7 @@ extension SQLStatement {
                     [.bytes(key), .text(ownerID.description), .text(channel.name), .text(String(channel.number))])
             ]
         case .together(let changes):
-            // No element needs an escape: keys and labels are hexadecimal digits.
+            // The array elements need no escaping, because keys and labels are encoded in hexadecimal.
             func array(_ element: (SQLChange) -> String) -> PostgreSQLCall.Parameter {
                 .text("{\"\(changes.map(element).joined(separator: "\",\""))\"}")
             }

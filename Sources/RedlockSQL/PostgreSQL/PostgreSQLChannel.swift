@@ -1,25 +1,28 @@
 internal import RedlockCore
 
-/// The channel on which clients learn what becomes of a key, and the advisory locks that show who listens to it.
+/// The LISTEN/NOTIFY channel that announces releases of a key, and the advisory locks that show whether the channel has
+/// subscribers.
 ///
-/// NOTIFY makes all commits of a server wait for each other, so it is used only if somebody listens. A subscriber has a shared
-/// advisory lock on the number of the channel. Others find out by trying to get that lock. That is cheap, whereas `pg_locks` copies
-/// every lock of the server.
+/// NOTIFY serializes commits across the whole server, so a release notifies only if there is a subscriber. Each
+/// subscriber holds a shared advisory lock on the channel's number. A releasing client detects subscribers by trying to
+/// acquire that lock exclusively. That is cheap, whereas reading `pg_locks` copies every lock of the server.
 package struct PostgreSQLChannel {
-    /// The number that a subscriber locks instead of all channels beyond ``PostgreSQLSubscriptions/counted``.
+    /// The advisory lock that stands for all channels. Only ``PostgreSQLSubscriptions/counted`` subscriptions of a
+    /// connection get their own advisory lock. Further subscriptions share this lock.
     static let anyChannel = Int64(bitPattern: "redlock: any channel".utf8.digest)
 
     package let number: Int64
 
-    /// A name has 63 bytes at most, so it is made from a hash. If two keys share a channel, a client asks for its lock too early,
-    /// and no more.
+    /// Derives the channel from a hash of the key, because a channel name is limited to 63 bytes. A hash collision is
+    /// harmless: a waiter only retries too early.
     package init(_ key: [UInt8]) {
         number = Int64(bitPattern: key.digest)
     }
 
     var name: String { "redlock:" + String(UInt64(bitPattern: number), radix: 16) }
 
-    /// Notifies a channel that its key is free, unless nobody listens. Its value is 0. The arguments are expressions of SQL.
+    /// Returns a SQL expression that announces a release on the channel, unless there are no subscribers. The
+    /// expression evaluates to 0. Both arguments are SQL expressions too.
     static func notification(name: String, number: String) -> String {
         """
         CASE WHEN \(isFree("\(number)::bigint")) AND \(isFree("(\(anyChannel))::bigint")) THEN 0
@@ -34,11 +37,12 @@ package struct PostgreSQLChannel {
 
 /// The subscriptions of one connection.
 struct PostgreSQLSubscriptions {
-    /// Subscriptions with advisory locks of their own. A connection then has at most 25 locks, and the server has capacity for 64 for
-    /// each (`max_locks_per_transaction`). More would use up the share of other programs.
+    /// The maximum number of subscriptions that get their own advisory lock. All others share one more lock,
+    /// ``PostgreSQLChannel/anyChannel``. The limit leaves room for other programs in the server's shared lock table,
+    /// which is sized for 64 locks per connection (`max_locks_per_transaction`).
     static let counted = 24
 
-    /// By the names of their channels.
+    /// The subscribed keys, by channel name.
     private(set) var keys: [String: [UInt8]] = [:]
     private var countedKeys: Set<[UInt8]> = []
 
@@ -54,12 +58,13 @@ struct PostgreSQLSubscriptions {
     mutating func remove(_ key: [UInt8]) -> [PostgreSQLCall] {
         let channel = PostgreSQLChannel(key)
         let unlisten = PostgreSQLCall.text("UNLISTEN \"\(channel.name)\"")
-        // A subscription that was refused has no lock.
+        // A refused subscription holds no advisory lock, so there is nothing to unlock.
         guard keys.removeValue(forKey: channel.name) != nil else { return [unlisten] }
         return [unlisten, locks("unlock", channel: channel, isCounted: countedKeys.remove(key) != nil)]
     }
 
-    /// The server counts how often a connection has locked a number, in one entry of its table.
+    /// Returns the query that acquires or releases a subscription's advisory lock. Several subscriptions can share one
+    /// lock: PostgreSQL reference-counts the lock, and stores only one entry for it.
     private func locks(_ verb: String, channel: PostgreSQLChannel, isCounted: Bool) -> PostgreSQLCall {
         return .text(
             "SELECT pg_advisory_\(verb)_shared($1::bigint)",

@@ -4,11 +4,11 @@ internal import RedlockPlatform
 internal import RedlockCore
 internal import RedlockIO
 
-/// A connection by libpq, in its pipeline mode: all statements of a transaction are sent at once.
+/// A connection that uses libpq's pipeline mode: all statements of a transaction are sent at once.
 @safe final class PostgreSQLConnection: SQLConnection {
     private enum Phase {
         case dialling
-        /// Finds out whether there is a pooler.
+        /// Detecting whether a connection pooler is in front of the server.
         case discovering
         case preparing
         case open
@@ -20,22 +20,23 @@ internal import RedlockIO
     private let loop: EventLoop
     private let connector: SQLConnector<PostgreSQLHandle>
     private let handler: (SQLEvent) -> Void
-    /// Whether it only confirms the server. It then prepares nothing, and its only transaction reads the identity.
+    /// Whether this connection is only for a primary check. Such a connection prepares no statements, and runs one
+    /// transaction, which reads the server's identity.
     private let isForPrimaryCheck: Bool
     private var phase = Phase.dialling
     private var handle: PostgreSQLHandle?
     private var socket: ForeignSocket?
-    /// The results that are missing, oldest first: whether each is the last one of its statement.
+    /// One flag for each pending result, oldest first. The flag is true for the last result of a statement.
     private var expected: ArraySlice<Bool> = []
     private var isRunning = false
     private var results: [SQLResult] = []
-    /// The result of the preamble's last call.
+    /// The server's identity, as returned by the last query of the ``preamble``. Set only behind a pooler.
     private var server: SQLResult?
     private var preambleLeft = 0
     private var failure: SQLFailure?
     private var subscriptions = PostgreSQLSubscriptions()
-    /// A pooler may give each transaction another session. So nothing is left in a session: no setting, no prepared statement
-    /// and no subscription.
+    /// Whether the connection goes through a pooler. A pooler may run each transaction in a different database session,
+    /// so the client then keeps no session state: no settings, prepared statements or subscriptions.
     private var isPooled = false
 
     var canListen: Bool { !isPooled }
@@ -45,7 +46,7 @@ internal import RedlockIO
         [PostgreSQLStatements.searchPath, PostgreSQLStatements.settings].map { .text($0, [.text(String(isPooled))]) }
     }
 
-    /// The calls that begin each transaction.
+    /// The queries that are sent at the start of each transaction.
     private var preamble: [PostgreSQLCall] {
         let check = PostgreSQLCall.prepared(.checkOwner, [])
         guard isPooled else { return [check] }
@@ -123,7 +124,7 @@ extension PostgreSQLConnection {
     }
 
     private func prepare(_ process: SQLResult) {
-        // A pooler makes up the process ID that it gives its clients.
+        // Detect a pooler by its fake process ID, which differs from the ID that the server reports.
         isPooled = process[0] != Int64(unsafe libpq.PQbackendPID(connection))
         guard !isPooled else { return becomeOpen() }
         phase = .preparing
@@ -158,7 +159,8 @@ extension PostgreSQLConnection {
         sync(expecting: expected)
     }
 
-    /// A call that fails has lost the connection, which ``sync(expecting:)`` notices.
+    /// Adds a query to the pipeline. Errors are ignored here: they mean that the connection is lost, which
+    /// ``sync(expecting:)`` detects.
     private func send(_ call: PostgreSQLCall) {
         switch call {
         case .text(let text, let parameters):
@@ -173,11 +175,11 @@ extension PostgreSQLConnection {
         }
     }
 
-    /// Passes the number of parameters, their values, their lengths and their formats.
+    /// Calls `body` with the parameters in the form that libpq expects: count, values, lengths and formats.
     private func withParameters(
         _ parameters: [PostgreSQLCall.Parameter], _ body: (Int32, [UnsafePointer<CChar>?], [Int32], [Int32]) -> Int32
     ) {
-        // All parameters in one buffer, each with a zero behind it.
+        // Copy all parameters into one buffer, each followed by a zero byte.
         var bytes: [UInt8] = []
         var offsets: [Int] = []
         var lengths: [Int32] = []
@@ -204,7 +206,7 @@ extension PostgreSQLConnection {
         }
     }
 
-    /// Ends the transaction, and sends it.
+    /// Marks the end of the transaction in the pipeline, and sends the buffered queries.
     private func sync(expecting expected: [Bool]) {
         self.expected = expected[...]
         results = []
@@ -234,7 +236,7 @@ extension PostgreSQLConnection {
     }
 
     private func takeResult() {
-        // Nil ends the results of one statement.
+        // libpq returns nil after the last result of each query.
         guard let result = unsafe libpq.PQgetResult(connection) else {
             if unsafe libpq.PQstatus(connection) == CONNECTION_BAD { endWithLastError() }
             return
@@ -248,7 +250,7 @@ extension PostgreSQLConnection {
         case PGRES_PIPELINE_SYNC:
             finishTransaction()
         case PGRES_COPY_IN, PGRES_COPY_OUT, PGRES_COPY_BOTH:
-            // libpq would return this result forever.
+            // Close the connection, because libpq would return this COPY result forever.
             end("the server sent an unexpected COPY response", kind: .turnedAway)
         case PGRES_PIPELINE_ABORTED:
             break

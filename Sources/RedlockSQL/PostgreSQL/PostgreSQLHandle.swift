@@ -4,10 +4,10 @@ internal import RedlockIO
 internal import RedlockPlatform
 internal import RedlockCore
 
-/// An open connection of libpq. It is closed with its last reference. One thread at a time uses it.
+/// Owns an open libpq connection, and closes the connection in `deinit`. Only one thread at a time may use a handle.
 @safe final class PostgreSQLHandle: @unchecked Sendable {
     let pointer: OpaquePointer
-    /// The end of the name lookup.
+    /// The time at which the DNS lookup finished, on the `BootClock`.
     let resolvedAt: Int64
 
     private init(_ pointer: OpaquePointer, resolvedAt: Int64) {
@@ -20,15 +20,17 @@ internal import RedlockCore
     private static let timedOut = DialFailure("connection timed out")
     private static let timeout = Int32(SQLTable.timeoutSeconds) * 1_000
 
-    /// Connects to the host, or to the primary among several. It blocks, also on files: libpq reads `~/.pgpass` and certificates.
+    /// Connects to the host, or to the primary if the URL lists several hosts. Blocks on the network and on files:
+    /// libpq reads `~/.pgpass` and certificates.
     ///
-    /// - Parameter name: Names the connection on the server.
+    /// - Parameter name: The connection name that the server shows.
     static func connect(to address: NodeAddress, name: String) throws(DialFailure) -> PostgreSQLHandle {
         if let failure = libpqLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
         guard address.otherMembers.isEmpty else { return try PrimarySearch.connect(to: address, name: name) }
         let hosts = try hosts(of: address)
         let resolvedAt = BootClock.nanoseconds
-        // libpq goes on to the next address if one refuses the connection, but not if it is silent.
+        // After a timeout, retry with the remaining IP addresses. libpq itself tries the next address after a refused
+        // connection, but not after a timeout.
         for first in hosts.indices {
             let parameters = try parameters(for: address, hosts: hosts[first...], name: name)
             if let handle = try connect(with: parameters, resolvedAt: resolvedAt) { return handle }
@@ -36,7 +38,7 @@ internal import RedlockCore
         throw timedOut
     }
 
-    /// Returns nil if an address does not accept the TCP connection in time.
+    /// Connects with these libpq parameters. Returns nil if the TCP connect times out.
     private static func connect(with parameters: [(String, String)], resolvedAt: Int64) throws(DialFailure)
         -> PostgreSQLHandle?
     {
@@ -46,7 +48,8 @@ internal import RedlockCore
         guard let pointer = unsafe pointer else { throw DialFailure("out of memory") }
         let handle = unsafe PostgreSQLHandle(pointer, resolvedAt: resolvedAt)
         _ = unsafe libpq.PQsetNoticeReceiver(pointer, { _, _ in }, nil)
-        // Errors have their codes only with this, so libpq's own loop will not do.
+        // Make error messages include the SQLSTATE code. Connect errors need the code too, so the connection is opened
+        // step by step: libpq's blocking connect would finish before this option can be set.
         _ = unsafe libpq.PQsetErrorVerbosity(pointer, PQERRORS_VERBOSE)
         var step = PGRES_POLLING_WRITING
         while step != PGRES_POLLING_OK {
@@ -65,7 +68,8 @@ internal import RedlockCore
         return handle
     }
 
-    /// Waits for the socket; false after so many milliseconds. libpq itself would wait for a silent server without end.
+    /// Waits until the socket is ready. Returns false after `timeout` milliseconds; libpq alone would wait forever for
+    /// an unresponsive server.
     private func wait(for events: Int32, timeout: Int32 = timeout) -> Bool {
         var entry = pollfd(fd: unsafe libpq.PQsocket(pointer), events: Int16(events), revents: 0)
         return unsafe poll(&entry, 1, timeout) != 0
@@ -83,14 +87,14 @@ internal import RedlockCore
         return hosts
     }
 
-    /// Of two parameters with the same name, the later one counts.
+    /// Returns libpq's connection parameters. If a name appears twice, libpq uses the later value.
     private static func parameters(for address: NodeAddress, hosts: ArraySlice<String>, name: String)
         throws(DialFailure)
         -> [(String, String)]
     {
         guard case .tcp(let host, let port) = address.endpoint else { return [] }
         let tls = address.tls
-        // libpq goes on without these files if it cannot find them.
+        // Check that these files are readable, because libpq silently ignores them if they are missing.
         for case let file? in [tls?.certificate, address.libpqOptions["sslcrl"]] where unsafe access(file, R_OK) != 0 {
             throw DialFailure("cannot read \(file.printable): \(describeError(errno))", kind: .denied)
         }
@@ -110,10 +114,11 @@ internal import RedlockCore
 // MARK: - Blocking statements
 
 extension PostgreSQLHandle {
-    /// The text may have several statements. The result is that of the last one.
+    /// Runs `text`, which may contain several statements, as one transaction. Returns the result of the last statement.
     @discardableResult
     func transaction(_ text: String) throws(SQLTable.Failure) -> SQLResult {
-        // A pooler may give each transaction another session.
+        // Repeat the settings in every transaction, because a pooler may run each transaction in a different database
+        // session.
         let settings = """
             SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '1s';
             SET LOCAL search_path = pg_catalog, pg_temp;

@@ -3,9 +3,10 @@ internal import CRedlockPostgreSQL
 internal import RedlockPlatform
 internal import RedlockCore
 
-/// What errors of PostgreSQL and of libpq mean for a lock.
+/// Maps errors from PostgreSQL and libpq to Redlock's kinds of failure.
 enum PostgreSQLMessage {
-    /// Why a connection was not made, or ended. The text is libpq's, with codes: `FATAL:  28P01: password authentication …`.
+    /// Classifies the error of a failed or lost connection. `text` is libpq's verbose message, such as
+    /// `FATAL:  28P01: password authentication …`.
     static func outage(_ text: String) -> DialFailure {
         let line = text.split(whereSeparator: \.isNewline).first.map(String.init) ?? "the connection was lost"
         guard let mark = ["FATAL:  ", "ERROR:  "].compactMap({ line.firstRange(of: $0)?.upperBound }).first else {
@@ -15,7 +16,7 @@ enum PostgreSQLMessage {
         let code = line[mark...].prefix(5)
         let reason = "PostgreSQL: " + line[mark...].dropFirst(7).excerpt()
         switch code {
-        // Starting, recovering or shutting down: it serves nobody.
+        // The server is starting, recovering or shutting down, and rejects all clients.
         case "57P03": return DialFailure(reason, kind: .notReady)
         case "57P01", "57P02": return DialFailure(reason, kind: .unreachable)
         case "28000", "28P01", "3D000", "42501": return DialFailure(reason, kind: .denied)
@@ -23,7 +24,8 @@ enum PostgreSQLMessage {
         }
     }
 
-    /// How libpq, which has no codes for them, reports settings that do not fit the server.
+    /// Phrases in libpq's messages which show that the client's settings do not match the server. These errors have no
+    /// SQLSTATE code.
     private static let mismatches = ["fe_sendauth", "does not support SSL", "certificate", "channel binding"]
 
     static func failure(_ result: OpaquePointer, statement: Int?) -> SQLFailure {
@@ -40,7 +42,7 @@ enum PostgreSQLMessage {
             SQLFailure(scope: scope, statement: statement, reason: text, kind: kind)
         }
         switch code {
-        // A deadlock; a conflict of transactions.
+        // A deadlock (40P01) or a serialization failure (40001).
         case "40P01", "40001": return failure(.transient, "PostgreSQL: \(text)")
         case "55P03":
             return failure(.briefWait, "PostgreSQL: \(SQLServer.locked) (\(code))")

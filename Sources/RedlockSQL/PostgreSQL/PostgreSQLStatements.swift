@@ -1,11 +1,12 @@
 internal import RedlockCore
 
-/// The statements for PostgreSQL. All are prepared when a connection is made, unless it leads through a pooler.
+/// The SQL text for PostgreSQL. A new connection prepares all named statements, unless it goes through a pooler.
 ///
-/// Other users of the database can create tables, functions and operators, and their code would run with the client's permissions.
-/// So nothing is searched for: the table is named with its schema, and all other names are those of `pg_catalog`.
+/// Other users of the database can create tables, functions and operators, and their code would run with the client's
+/// permissions. So no name is resolved through the user's `search_path`: the table name is schema-qualified, and all
+/// other names come from `pg_catalog`.
 ///
-/// Times are those of `clock_timestamp()`: other functions return the start of the transaction.
+/// All times come from `clock_timestamp()`, because functions such as `now()` return the start time of the transaction.
 struct PostgreSQLStatements {
     enum Name: String, CaseIterable {
         case checkOwner
@@ -27,7 +28,7 @@ struct PostgreSQLStatements {
         case clean
     }
 
-    /// The table with its schema. ``NodeAddress`` accepts no schema that needs an escape.
+    /// The schema-qualified table name. ``NodeAddress`` rejects schema names that would need escaping.
     let table: String
 
     init(schema: String?) { table = "\"\(schema ?? "public")\".redlock" }
@@ -37,8 +38,8 @@ struct PostgreSQLStatements {
         case .checkOwner:
             PostgreSQLTrust.check(of: table)
         case .take:
-            // A refusal locks no row. Otherwise contenders would have to wait for each other's commits, one after the other. So a row
-            // that another client is taking is left to it.
+            // Lock the row only if its key has expired, and skip a row that another client is acquiring. If a refused
+            // acquire locked the row too, competing clients would have to wait for each other's commits.
             """
             WITH found AS MATERIALIZED (SELECT \(location(of: "$1::bytea")) AS location),
             taken AS (
@@ -100,11 +101,14 @@ struct PostgreSQLStatements {
         "clock_timestamp() + \(milliseconds) * interval '1 ms'"
     }
 
-    /// Where the row of a key is; null if it has none.
+    /// Returns a subquery for the physical location (`ctid`) of a key's row; null if the key has no row.
     ///
-    /// While an old snapshot is open, the server keeps every version of a row, and `resource = key` visits all of them. This reads
-    /// the index backwards, so it begins at the end of the table, where the newest usually is. But a change by location misses a
-    /// row that another transaction moves meanwhile. An acquire is then repeated, and the holder's changes look again by key.
+    /// This lookup is faster than `resource = key` while an old snapshot is open. The server then keeps every version
+    /// of a row, and `resource = key` visits them all. This subquery scans the index backwards, and so usually finds
+    /// the newest version first.
+    ///
+    /// The drawback: if another transaction moves the row concurrently, an update by location misses the row. An
+    /// acquire is then retried. A holder's update looks up the row again by key.
     private func location(of key: String) -> String {
         "(SELECT ctid FROM \(table) WHERE resource BETWEEN \(key) AND \(key) ORDER BY resource DESC LIMIT 1)"
     }
@@ -113,7 +117,8 @@ struct PostgreSQLStatements {
     private var isMarker: String { "ctid = \(location(of: "''"))" }
     private static let lasts = "expires > clock_timestamp()"
 
-    /// Begins a statement that changes the row of the key `$1` if it has the owner ID `$2`. Then `changed` has a row.
+    /// Returns a WITH clause that updates the row of key `$1` if the row has owner ID `$2` and matches `condition`. The
+    /// subquery `changed` returns a row if the update succeeded.
     private func changeOwn(_ assignments: String, if condition: String = Self.lasts) -> String {
         let isOwn = "token = $2::text AND \(condition)"
         return """
@@ -125,15 +130,17 @@ struct PostgreSQLStatements {
             """
     }
 
-    /// Locks the row at `location` if its key has expired.
+    /// A SQL condition that selects and locks the row at `location` if its key has expired.
     private var isTakeable: String {
         "ctid = (SELECT ctid FROM \(table) WHERE ctid = location AND expires <= clock_timestamp() FOR NO KEY UPDATE SKIP LOCKED)"
     }
 
     private static let freed = "token = '', expires = 'epoch'"
 
-    /// ``take`` and ``free`` for arrays. No join has an equality of keys, because a plan that was made for a small table would
-    /// then read the whole table.
+    /// The batched form of ``Name/take`` and ``Name/free``, with arrays as parameters.
+    ///
+    /// The joins avoid comparing keys with `=`. With `=`, PostgreSQL could cache a full table scan as the query plan
+    /// while the table is small, and keep using that plan after the table has grown.
     private var togetherText: String {
         """
         WITH asked AS MATERIALIZED (
@@ -159,7 +166,7 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// The fencing counter of a row, or the low-water mark if it has none.
+    /// A SQL expression for the row's fencing counter, or for the low-water mark if the row has no counter.
     private var highest: String {
         """
         CASE WHEN number > 0 THEN number
@@ -167,32 +174,42 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// Null, or a few milliseconds if another transaction is changing the row. That may be the release, which was announced before
-    /// this client could receive it. So the client is to ask again soon.
+    /// A SQL expression that is 5 if another transaction is changing the row, and null otherwise. The value caps the
+    /// key's reported remaining time at 5 ms, so that a waiter retries soon. The change may be a release, and the
+    /// waiter may have subscribed too late for its notification.
     ///
-    /// The snapshot decides, because the row is from there: the other transaction may have ended since. `xmax` has the low 32 bits
-    /// of its number, and equals `xmin` if only the row's writer locked it. Savepoints and shared row locks, which only other
-    /// programs use, leave other numbers there; they change no more than the time of the next attempt.
+    /// How the test works:
+    ///
+    /// - `xmax` holds the low 32 bits of the other transaction's ID.
+    /// - If `xmax` equals `xmin`, only the row's own writer has locked the row, so no change is pending.
+    /// - The other transaction may have finished since the row was read. So its ID is checked against the snapshot of
+    ///   that read.
+    ///
+    /// Other programs can confuse the test with savepoints or shared row locks, which leave other values in `xmax`.
+    /// That affects only the time of the next attempt.
     private static let changing = """
         CASE WHEN xmax::text <> '0' AND xmax <> xmin AND NOT (
         SELECT txid_visible_in_snapshot(horizon + (redlock.xmax::text::bigint - horizon)::bit(32)::int, seen)
         FROM txid_current_snapshot() seen, txid_snapshot_xmax(seen) horizon) THEN 5 END
         """
 
-    /// What to do if the user lacks a permission.
+    /// The advice that error messages give if the user lacks a permission.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
 
-    /// The first statement of a session, or of a transaction if `$1` is true. Until it has run, the user's `search_path` applies.
+    /// Sets a safe `search_path` for the database session, or for one transaction if `$1` is true. This statement must
+    /// run first, because the user's `search_path` applies until then.
     static let searchPath = "SELECT pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', $1)"
 
-    /// Reads the process of the server, which shows whether there is a pooler.
+    /// Reads the server's process ID, which is used to detect a pooler.
     static let process = "SELECT pg_catalog.pg_backend_pid()"
 
-    /// Sets what the statements rely on, whatever the settings of the user are. If `$1` is true, it
-    /// lasts for one transaction.
+    /// Applies the settings that the statements rely on, overriding the user's defaults. If `$1` is true, the settings
+    /// last for one transaction.
     ///
-    /// A transaction that waits for a row keeps all commands of this client waiting, so it gives up after the usual node timeout.
-    /// A commit always waits for the disk: clients could not know which users' grants a crash has lost.
+    /// - `lock_timeout` is only 100 ms (the usual node timeout), because a wait for a row delays all commands of this
+    ///   client.
+    /// - `synchronous_commit` is never off, so every commit waits for the disk. Otherwise a crash could lose the locks
+    ///   of those database users who have turned it off, and other clients could not detect that.
     static let settings = """
         SELECT set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), $1::bool),
         set_config('default_transaction_isolation', 'read committed', $1), set_config('lock_timeout', '100ms', $1),
@@ -200,20 +217,22 @@ struct PostgreSQLStatements {
         set_config('plan_cache_mode', 'force_generic_plan', $1)
         """
 
-    /// Names the server and the table of a transaction.
+    /// A query that identifies the server and the table on which a transaction runs.
     var server: String {
         "SELECT extract(epoch FROM pg_postmaster_start_time()), current_database(), to_regclass('\(table)')::oid"
     }
 
-    /// Ends the transactions of a machine that is gone.
+    /// Sets short TCP keepalive times on the server, so that the server aborts the transactions of a client machine
+    /// that has disappeared.
     static let keepAlive = """
         SELECT set_config('tcp_keepalives_idle', '5', false), set_config('tcp_keepalives_interval', '1', false),
         set_config('tcp_keepalives_count', '3', false)
         """
 
-    /// For the columns, see ``Handshake/init(facts:)``.
+    /// The server info query. For its columns, see ``Handshake/init(serverInfo:lookupTime:)``.
     ///
-    /// A promotion begins a new timeline, and a table that is restored from a dump has a new OID.
+    /// The server's identity includes the timeline, which changes on a promotion, and the table's OID, which changes
+    /// when the table is restored from a dump.
     private var serverInfoText: String {
         """
         SELECT CASE WHEN pg_is_in_recovery() THEN NULL
@@ -238,7 +257,8 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// The facts that a confirmation needs, in the same columns. It does not read the table, so it needs no check of ``PostgreSQLTrust``.
+    /// A shorter server info query for primary checks, with the same columns. The query does not read the table, so the
+    /// ``PostgreSQLTrust`` check is not needed.
     var identity: String {
         """
         SELECT CASE WHEN NOT pg_is_in_recovery() AND current_setting('transaction_read_only')::bool THEN '\(Self.readOnly)' END,
@@ -249,7 +269,8 @@ struct PostgreSQLStatements {
 
     private static let readOnly = "default_transaction_read_only is on; set it to off for this user"
 
-    /// Columns 6 to 9 of the facts.
+    /// Returns the SQL for columns 6 to 9 of the server info: durability, server identity, process identity and Galera
+    /// cluster (always null).
     private func identityColumns(table oid: String) -> String {
         """
         (current_setting('fsync')::bool AND current_setting('full_page_writes')::bool)::int,
@@ -259,20 +280,22 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// Managed servers may refuse the functions for the WAL. The control file has a new timeline in one field until the next checkpoint,
-    /// and then in another.
+    /// A SQL expression for the current timeline, a number that PostgreSQL increases on each promotion. The value comes
+    /// from the control file, because managed servers may deny access to the WAL functions. A new timeline is in
+    /// `min_recovery_end_timeline` until the next checkpoint, and in `timeline_id` afterwards.
     private static let timeline =
         "greatest((pg_control_recovery()).min_recovery_end_timeline, (pg_control_checkpoint()).timeline_id)"
 
-    /// The cluster, its timeline, and the start of the server's process.
+    /// A query for the cluster's system identifier, the timeline and the server's start time.
     var lineage: String {
         "SELECT system_identifier, \(Self.timeline), \(microseconds("pg_postmaster_start_time()")) FROM pg_control_system()"
     }
 
     private func microseconds(_ time: String) -> String { "(extract(epoch FROM \(time)) * 1000000)::bigint" }
 
-    /// An expired key stays for some seconds, because a waiter often takes it. A row that another transaction has locked is left alone. The
-    /// commit need not be on the disk before others go on.
+    /// The clean-up statement. An expired row is kept for 10 s, because a waiting client often acquires the same key
+    /// and reuses the row. Rows that another transaction has locked are skipped. The commit is asynchronous, because a
+    /// clean-up need not be durable.
     private var cleanText: String {
         """
         WITH page AS MATERIALIZED (
@@ -285,7 +308,8 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// See ``BlockingTable/forgetCounters(upTo:prefix:after:isDry:)``.
+    /// Returns the SQL that deletes one page of old fencing counters. See
+    /// ``BlockingTable/forgetCounters(upTo:prefix:after:isDry:)``.
     func forgetCounters(upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool) -> String {
         let page = "resource > decode('\(cursor.filter(\.isHexDigit))', 'hex')"
         let counters = """
@@ -293,7 +317,8 @@ struct PostgreSQLStatements {
             AND substring(resource FOR \(prefix.count)) = decode('\(prefix.hexadecimal)', 'hex')
             """
         let old = "SELECT resource \(counters) AND number <= \(horizon) AND expires < clock_timestamp()"
-        // The low-water mark is read again, because a pooler may have chosen another server since it was raised.
+        // Delete only counters up to the low-water mark that is stored in the table. The mark was raised earlier, but a
+        // pooler may since have switched to a server with a lower mark.
         let deletion = """
             DELETE FROM \(table) WHERE resource = ANY (ARRAY (
             \(old) AND number <= (SELECT number FROM \(table) WHERE resource = '') FOR UPDATE SKIP LOCKED)) RETURNING 1
@@ -306,7 +331,7 @@ struct PostgreSQLStatements {
             """
     }
 
-    /// Makes the table. Roles need permission to use it.
+    /// The statements that create the table. Roles must be granted access separately.
     var creation: String {
         """
         CREATE TABLE \(table) (

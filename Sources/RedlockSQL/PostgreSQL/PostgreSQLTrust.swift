@@ -1,13 +1,16 @@
-/// Keeps a client from running the code of another role.
+/// Prevents a client from running code that another database role has attached to the table.
 ///
-/// A trigger, a rule, a default or a constraint runs with the permissions of whoever writes to the table. So each transaction begins with
-/// a check of three rules:
+/// A trigger, a rule, a default or a constraint runs with the permissions of whoever writes to the table. So each
+/// transaction begins with a check of three rules:
 ///
-/// 1. *The table and its schema belong to the owner of the database, or to a role that can become this user anyway.*
-/// 2. *A user with any attribute or membership uses only a table without code.* Nothing says who has written such code.
-/// 3. *An administrator uses only a table to which no lesser role can add code.* That role could do it right after the check.
+/// 1. *The table and its schema must have a trusted owner.* The owner of the database is trusted. So is a role that can
+///    become this user anyway.
+/// 2. *If this user is privileged, the table must have no code at all,* because PostgreSQL does not record who wrote
+///    the code. Any role attribute or role membership makes a user privileged.
+/// 3. *If this user is an administrator, no weaker role may be able to add code.* Such a role could add code right
+///    after the check.
 ///
-/// The last two are about the user who signed in, because a trigger can undo `SET ROLE`.
+/// Rules 2 and 3 apply to the user who authenticated (`session_user`), because a trigger can undo `SET ROLE`.
 enum PostgreSQLTrust {
     static let refusal = """
         another role could run code as this user through the table redlock. If this user has SUPERUSER or CREATEROLE, connect as the \
@@ -16,7 +19,8 @@ enum PostgreSQLTrust {
         the table, transfer it to the database's owner with ALTER TABLE redlock OWNER TO
         """
 
-    /// Ends the transaction by a division by zero if a rule is broken. The conditions see the table as `own`, its schema and the database.
+    /// Returns a query that aborts the transaction with a division by zero if a trust rule is violated. The conditions
+    /// below can refer to the table (as `own`), its schema and the database.
     static func check(of table: String) -> String {
         """
         SELECT 1 / (count(*) = 0)::int
@@ -26,7 +30,8 @@ enum PostgreSQLTrust {
         """
     }
 
-    /// The schema `public` comes with the database, so no stranger has made it.
+    /// A SQL expression for the schema's owner, which must be a trusted role. For the schema `public`, the table's
+    /// owner is used instead. That schema needs no check, because it is created together with the database.
     private static let schemaOwner = "CASE WHEN nspname = 'public' THEN relowner ELSE nspowner END"
 
     private static let hasUntrustedOwner = """
@@ -39,7 +44,8 @@ enum PostgreSQLTrust {
         OR rolbypassrls OR EXISTS (SELECT FROM pg_auth_members WHERE member = me.oid)))
         """
 
-    /// Types from the OID 16384 on are those of users, and may have checks.
+    /// A SQL condition that is true if the table may have code attached. User-defined column types (OID 16384 and
+    /// above) are included, because they may have check constraints.
     private static let hasCode = """
         (relkind <> 'r' OR relchecks > 0 OR relrowsecurity OR EXISTS (
         SELECT FROM pg_trigger WHERE tgrelid = own.oid
@@ -52,8 +58,9 @@ enum PostgreSQLTrust {
         UNION ALL SELECT FROM pg_attrdef WHERE adrelid = own.oid AND pg_get_expr(adbin, adrelid) NOT IN ('0', $$''::text$$)))
         """
 
-    /// The owner of the schema can put another table in the place of ours. For `public`, that is usually the pseudo-role
-    /// `pg_database_owner`, which stands for the owner of the database.
+    /// A query for the roles that can add code to the table. These include the schema's owner, who can replace the
+    /// table. The owner of `public` is usually the pseudo-role `pg_database_owner`, which stands for the owner of the
+    /// database.
     private static let authors = """
         SELECT relowner
         UNION ALL SELECT nspowner WHERE pg_get_userbyid(nspowner) <> 'pg_database_owner'
@@ -61,7 +68,10 @@ enum PostgreSQLTrust {
         UNION ALL SELECT grantee FROM aclexplode(relacl) WHERE privilege_type IN ('TRIGGER', 'REFERENCES')
         """
 
-    /// Whether this user has a role that leads to the whole server, and an author of code has not. The grantee `PUBLIC` is no role.
+    /// A SQL condition that is true if a weaker role could gain control of the server by adding code to the table. That
+    /// is the case if this user has an administrator role that one of the table's ``authors`` lacks.
+    ///
+    /// The LEFT JOIN is needed for the grantee `PUBLIC`, which has no row in `pg_roles`.
     private static let isOpenToLesserRole = """
         EXISTS (SELECT FROM pg_roles ours, (\(authors)) author (id) LEFT JOIN pg_roles theirs ON theirs.oid = id
         WHERE pg_has_role(session_user, ours.oid, 'MEMBER') AND NOT pg_has_role(id, ours.oid, 'MEMBER')

@@ -5,14 +5,17 @@ internal import RedlockPlatform
 
 /// Finds the primary among the hosts of one URL.
 ///
-/// A primary that has crashed accepts writes when it boots again, although its standby has been promoted. Clients that went back to it
-/// would get locks that others hold. Each promotion begins a higher timeline, so the rule is: *ask all hosts at once, take the writable
-/// one with the highest timeline, and never take a lower timeline than this process has used.* Writable hosts that their timelines
-/// cannot order are refused.
+/// A crashed primary accepts writes when it boots again, even if its standby has been promoted meanwhile. Clients that
+/// reconnected to the old primary would get locks that others hold. PostgreSQL increases a number, the timeline, on
+/// each promotion. So the rule is: *ask all hosts at once, choose the writable host with the highest timeline, and
+/// never accept a lower timeline than this process has used.* If the timelines do not show which writable host is the
+/// newest, the search fails.
 enum PrimarySearch {
-    /// How long the other hosts may take after the first writable one has answered. A dead standby adds this to each dial.
+    /// The time to wait for the other hosts after the first writable host has replied. An unresponsive standby adds
+    /// this delay to each dial.
     private static let timeout = Nanoseconds.milliseconds(500)
-    /// While one host hangs, the others are asked again after this time, because one of them may have been promoted.
+    /// The interval between retries of a host that failed or was read-only, and may be promoted soon. Such retries
+    /// happen while the search waits for another host that hangs.
     private static let retryInterval = Nanoseconds.seconds(2)
     /// The highest timeline that this process has seen, for each node and cluster.
     private static let highestTimelines = Locked<[String: Int64]>([:])
@@ -23,18 +26,18 @@ enum PrimarySearch {
         /// The system identifier, which a primary shares with its standbys.
         let cluster: Int64?
         let timeline: Int64
-        /// Tells two servers from two names of one server.
+        /// The server's start time, which shows whether two host names lead to the same server.
         let startTime: Int64?
     }
 
     private struct Answers {
         var candidates: [Candidate] = []
-        /// The last failure of each host that is no candidate, by its position in the URL.
+        /// The last error of each host that is not a candidate, by the host's position in the URL.
         var failures: [Int: DialFailure] = [:]
         var isOver = false
     }
 
-    /// Blocks until it has the primary, or all hosts have failed.
+    /// Connects to the primary. Blocks until the primary is found or all hosts have failed.
     static func connect(to address: NodeAddress, name: String) throws(DialFailure) -> PostgreSQLHandle {
         let (candidates, failures) = askAll(address, name: name)
         guard let newest = candidates.max(by: { $0.timeline < $1.timeline }) else {
@@ -64,7 +67,8 @@ enum PrimarySearch {
 
     private static func askAll(_ address: NodeAddress, name: String) -> ([Candidate], [DialFailure]) {
         let answers = Monitor(Answers())
-        // The thread of a silent host must not keep the other connections open.
+        // Clear `answers` on return, so that the unused connections in it are closed. `answers` itself may live much
+        // longer, because a thread that waits for an unresponsive host retains it.
         defer { answers.update { $0 = Answers(isOver: true) } }
         for index in address.members.indices {
             do {
@@ -79,7 +83,7 @@ enum PrimarySearch {
         return answers.update { ($0.candidates, Array($0.failures.values)) }
     }
 
-    /// Asks a host until it accepts writes, or the search is over.
+    /// Retries a host until it accepts writes or the search has finished.
     private static func keepAsking(
         host index: Int, of address: NodeAddress, name: String, into answers: Monitor<Answers>
     ) {
@@ -97,7 +101,7 @@ enum PrimarySearch {
         } while answers.wait(atMost: retryInterval.count, for: { $0.isOver ? true : nil }) == nil
     }
 
-    /// Throws unless the host accepts writes.
+    /// Connects to one host and reads its timeline. Throws unless the host accepts writes.
     private static func ask(_ host: NodeAddress.Endpoint, of node: NodeAddress, name: String) throws(DialFailure)
         -> Candidate
     {
