@@ -1,4 +1,4 @@
-// What Swift sees of libcurl: its headers, and functions in place of those that take any type of argument.
+// Exposes libcurl to Swift: its headers, and typed wrappers for the variadic functions, which Swift cannot call.
 #ifndef REDLOCK_CCURL_SHIM_H
 #define REDLOCK_CCURL_SHIM_H
 
@@ -10,14 +10,14 @@
 #error "libcurl is missing: install it with `apt-get install libcurl4-openssl-dev`, or build without the package trait Etcd"
 #endif
 
-// Its checks are macros with the names of functions.
+// Disable libcurl's type checks, because they are macros that have the same names as its functions.
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
 #include "../CRedlockLinux/loader.h"
 #include <errno.h>
 #include <sys/socket.h>
 
-// Earlier versions write to TLS connections in a way that may end the process by SIGPIPE.
+// Before 7.88, a write to a TLS connection can kill the process with SIGPIPE.
 #if LIBCURL_VERSION_NUM < 0x075800
 #error "the package trait Etcd needs libcurl 7.88 or later"
 #endif
@@ -36,7 +36,7 @@ static inline curl_socket_t redlock_curl_open_socket(void *context, curlsocktype
     return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
 }
 
-// Programs that this process starts do not inherit the connection.
+// Opens the request's sockets with close-on-exec, so that child processes do not inherit the connection.
 static inline void redlock_curl_close_on_exec(redlock_libcurl library, CURL *request) {
     library.curl_easy_setopt(request, CURLOPT_OPENSOCKETFUNCTION, redlock_curl_open_socket);
 }
@@ -57,13 +57,13 @@ static inline void redlock_curl_set_list(redlock_libcurl library, CURL *request,
     library.curl_easy_setopt(request, option, value);
 }
 
-// The bytes are copied.
+// Sets an option whose value is a blob. libcurl copies the bytes.
 static inline void redlock_curl_set_bytes(redlock_libcurl library, CURL *request, CURLoption option, const void *bytes, size_t count) {
     struct curl_blob blob = {(void *)bytes, count, CURL_BLOB_COPY};
     library.curl_easy_setopt(request, option, &blob);
 }
 
-// The body is copied.
+// Sets the body of a POST request. libcurl copies the bytes.
 static inline void redlock_curl_set_body(redlock_libcurl library, CURL *request, const char *bytes, long count) {
     library.curl_easy_setopt(request, CURLOPT_POSTFIELDSIZE, count);
     library.curl_easy_setopt(request, CURLOPT_COPYPOSTFIELDS, bytes);
@@ -80,7 +80,7 @@ static inline long redlock_curl_status(redlock_libcurl library, CURL *request) {
     return status;
 }
 
-// The server's clock when it answered, in seconds since 1970; -1 if the answer does not have it.
+// Returns the response's Date header in seconds since 1970, or -1 if the header is missing.
 static inline long long redlock_curl_date(redlock_libcurl library, CURL *request) {
     struct curl_header *header;
     if (library.curl_easy_header(request, "Date", 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
@@ -88,7 +88,7 @@ static inline long long redlock_curl_date(redlock_libcurl library, CURL *request
     return library.curl_getdate(header->value, NULL);
 }
 
-// Whether the machine answered that no process listens on the port.
+// Whether the connection was refused (ECONNREFUSED): the host is up, but no process listens on the port.
 static inline int redlock_curl_was_refused(redlock_libcurl library, CURL *request, CURLcode result) {
     long number = 0;
     library.curl_easy_getinfo(request, CURLINFO_OS_ERRNO, &number);
@@ -103,7 +103,8 @@ static inline void redlock_curl_set_handlers(
     library.curl_multi_setopt(multi, CURLMOPT_TIMERDATA, context);
 }
 
-// The request that has ended, and how; null if there is none. `CURLMsg` has a union.
+// Returns the next finished request and stores its result code; returns NULL if there is none. Written in C because
+// `CURLMsg` contains a union.
 static inline CURL *redlock_curl_next_ended(redlock_libcurl library, CURLM *multi, CURLcode *result) {
     int left = 0;
     CURLMsg *message;

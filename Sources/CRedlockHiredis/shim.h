@@ -1,4 +1,4 @@
-// hiredis' reply reader. Only names that hiredis 0.14 and 1.x share are used.
+// Exposes the reply parser of hiredis to Swift. Only symbols that exist in both hiredis 0.14 and 1.x are used.
 #ifndef REDLOCK_CHIREDIS_SHIM_H
 #define REDLOCK_CHIREDIS_SHIM_H
 

@@ -1,7 +1,9 @@
-// Loads a system library when a URL first needs it. Linking it would cost every process some milliseconds.
+// Loads a system library with dlopen when a node URL first needs it. Linking the library would add some milliseconds to
+// the startup of every process.
 //
-// REDLOCK_LIBRARY(name, file, FUNCTIONS) declares the struct `name`, with a pointer for each function that FUNCTIONS lists, and
-// `name_load`, which fills the struct. It returns why the library cannot be loaded, or null.
+// REDLOCK_LIBRARY(name, file, FUNCTIONS) declares the struct `name`, with a pointer for each function that FUNCTIONS
+// lists, and the function `name_load`, which fills the struct. `name_load` returns an error message, or NULL on
+// success.
 #ifndef REDLOCK_LOADER_H
 #define REDLOCK_LOADER_H
 
@@ -9,10 +11,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-// Keeps OpenSSL from freeing its state when the process ends. A thread that is connecting then would crash.
+// Prevents OpenSSL from freeing its state at process exit, which would crash a thread that is still connecting.
 //
-// Each of the libraries may depend on OpenSSL, and dlsym also searches a library's dependencies. This has no effect if the program
-// has used OpenSSL before.
+// This works for any loaded library that depends on OpenSSL, because dlsym also searches a library's dependencies. The
+// call has no effect if the program has already used OpenSSL.
 static inline void redlock_keep_openssl_at_exit(void *library) {
     const uint64_t no_atexit = 0x00080000; // OPENSSL_INIT_NO_ATEXIT
     int (*initialize)(uint64_t, const void *) = (__typeof__(initialize))dlsym(library, "OPENSSL_init_crypto");

@@ -1,4 +1,4 @@
-// Declarations that the Glibc module lacks: epoll, timer and event descriptors, and malloc_trim for measurements.
+// Declarations that Swift's Glibc module lacks: epoll, timerfd, eventfd, and malloc_trim (for measurements).
 #ifndef REDLOCK_CLINUX_SHIM_H
 #define REDLOCK_CLINUX_SHIM_H
 

@@ -1,4 +1,4 @@
-// What Swift sees of MariaDB's client library.
+// Exposes MariaDB's client library to Swift.
 #ifndef REDLOCK_CMARIADB_SHIM_H
 #define REDLOCK_CMARIADB_SHIM_H
 
@@ -25,7 +25,7 @@
 
 REDLOCK_LIBRARY(redlock_libmariadb, "libmariadb.so.3", REDLOCK_LIBMARIADB_FUNCTIONS)
 
-// Swift cannot call functions with variable arguments.
+// Sets the connection attribute `program_name`. Written in C because Swift cannot call the variadic mysql_optionsv.
 static inline void redlock_mysql_set_program(redlock_libmariadb library, MYSQL *connection, const char *name) {
     library.mysql_optionsv(connection, MYSQL_OPT_CONNECT_ATTR_ADD, "program_name", name);
 }

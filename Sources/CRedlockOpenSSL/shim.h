@@ -1,4 +1,4 @@
-// What Swift sees of OpenSSL 3.
+// Exposes OpenSSL 3 to Swift.
 #ifndef REDLOCK_COPENSSL_SHIM_H
 #define REDLOCK_COPENSSL_SHIM_H
 
@@ -35,7 +35,8 @@
     F(X509_get0_notAfter) F(X509_get_ext_d2i) F(X509_get_subject_name) F(X509_up_ref) \
     F(X509_verify_cert_error_string)
 
-// dlopen does not search Homebrew's folders, which differ between Apple silicon and Intel.
+// Use full paths on macOS, because dlopen does not search Homebrew's folders. The paths differ between Apple silicon
+// and Intel.
 #if defined(__APPLE__) && defined(__aarch64__)
 REDLOCK_LIBRARY(redlock_libssl, "/opt/homebrew/opt/openssl@3/lib/libssl.3.dylib", REDLOCK_LIBSSL_FUNCTIONS)
 #elif defined(__APPLE__)
@@ -44,7 +45,7 @@ REDLOCK_LIBRARY(redlock_libssl, "/usr/local/opt/openssl@3/lib/libssl.3.dylib", R
 REDLOCK_LIBRARY(redlock_libssl, "libssl.so.3", REDLOCK_LIBSSL_FUNCTIONS)
 #endif
 
-// Macros that Swift cannot import.
+// Wrappers for macros that Swift cannot import.
 static inline uint64_t redlock_ssl_options(void) { return SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION; }
 static inline int redlock_err_reason(unsigned long code) { return ERR_GET_REASON(code); }
 

@@ -1,4 +1,4 @@
-// What Swift sees of libpq 14 and later, which has the pipeline mode.
+// Exposes libpq to Swift. Version 14 or later is required for pipeline mode.
 #ifndef REDLOCK_CPOSTGRESQL_SHIM_H
 #define REDLOCK_CPOSTGRESQL_SHIM_H
 

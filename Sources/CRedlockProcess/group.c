@@ -10,8 +10,9 @@ bool cprocess_adopt_orphans(void) {
     return prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
 }
 
-// When one end of a pipe is closed, the kernel signals the owner of the other end. It closes both when this process
-// ends, in either order.
+// The tether is a pipe with O_ASYNC: when one end is closed, the kernel sends SIGKILL to the owner of the other end,
+// which is the process group. Both ends are set up, because the kernel may close them in either order when this process
+// exits.
 struct cprocess_tether cprocess_tether(pid_t group) {
     struct cprocess_tether tether = {{-1, -1}};
     if (pipe2(tether.ends, O_CLOEXEC) != 0) return tether;

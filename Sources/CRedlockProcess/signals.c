@@ -19,7 +19,7 @@ void cprocess_signals(sigset_t *blocked, sigset_t *ignored, sigset_t *defaults) 
 }
 
 void cprocess_die_of(int number) {
-    // SIGQUIT asks for a core dump of the command, not of this program.
+    // Disable core dumps: a SIGQUIT is meant to dump the child command, not this program.
     setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
     signal(number, SIG_DFL);
     raise(number);
@@ -27,7 +27,7 @@ void cprocess_die_of(int number) {
     sigemptyset(&one);
     sigaddset(&one, number);
     pthread_sigmask(SIG_UNBLOCK, &one, NULL);
-    // Process 1 of a container does not die of signals.
+    // Reached only as PID 1 of a container, which the signal does not kill.
     _exit(128 + number);
 }
 

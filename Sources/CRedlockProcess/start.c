@@ -12,7 +12,7 @@
 #endif
 
 #if defined(__linux__) && !defined(PORTABLE)
-// Forks with a pipe that is closed on exec. If it fails, the ends that it did not open are unchanged.
+// Creates a close-on-exec pipe, and forks. If the pipe cannot be created, `ends` is unchanged.
 static pid_t fork_with_pipe(int ends[2]) {
     return pipe2(ends, O_CLOEXEC) < 0 ? -1 : fork();
 }
@@ -24,7 +24,8 @@ static void execute(char *const *arguments, char *const *environment) {
 extern char **environ;
 
 static pid_t fork_with_pipe(int ends[2]) {
-    // A child that another thread forks before the flags are set would keep the pipe open for all of its life.
+    // Serialize forks: a child that another thread forked between pipe() and fcntl() would keep the pipe open until
+    // that child exits.
     static pthread_mutex_t forking = PTHREAD_MUTEX_INITIALIZER;
     pthread_mutex_lock(&forking);
     pid_t child = -1;
@@ -42,15 +43,15 @@ static void execute(char *const *arguments, char *const *environment) {
 }
 #endif
 
-// Turns the child of fork into the program. It makes only calls that are safe after fork, because other threads may
-// have held any lock.
+// Runs in the forked child: sets it up and executes the program. Returns an errno value on failure. Uses only calls
+// that are safe after fork, because other threads may have held any lock.
 static int become(const struct cprocess_start *how, pid_t parent) {
     if (how->own_session ? setsid() < 0 : setpgid(0, 0) < 0) return errno;
 #ifdef __linux__
     if (how->death_signal != 0) {
-        // The signal only adds protection, and some sandboxes forbid prctl.
+        // Ignore errors: the death signal is only an extra safeguard, and some sandboxes forbid prctl.
         (void)prctl(PR_SET_PDEATHSIG, how->death_signal);
-        // The parent may have ended before the prctl call.
+        // The parent may have exited before the prctl call, in which case the signal would never be sent.
         if (getppid() != parent) return ESRCH;
     }
 #endif
@@ -58,7 +59,8 @@ static int become(const struct cprocess_start *how, pid_t parent) {
         int source = how->descriptors[number];
         if (source == cprocess_unchanged) continue;
         if (source == cprocess_nothing) source = open("/dev/null", O_RDWR);
-        // If both numbers are equal, dup2 makes no copy and keeps close-on-exec. So clear that flag instead.
+        // If the source already has the target number, dup2 does nothing and leaves close-on-exec set. So clear that
+        // flag instead.
         if (source < 0 || (source == number ? fcntl(number, F_SETFD, 0) : dup2(source, number)) < 0) return errno;
     }
     struct sigaction action = {.sa_handler = SIG_DFL};
@@ -78,7 +80,7 @@ static int become(const struct cprocess_start *how, pid_t parent) {
 }
 
 int cprocess_start(const struct cprocess_start *how, pid_t *id) {
-    // The child reports through this pipe why it could not become the program. The program's start closes the pipe.
+    // If the setup or exec fails, the child writes its errno to this pipe. A successful exec closes the pipe.
     int report[2] = {-1, -1};
     // Block all signals, because no handler of this process may run in the child.
     sigset_t all, before;

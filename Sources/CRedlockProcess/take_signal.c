@@ -10,14 +10,14 @@ int cprocess_take_signal(const sigset_t *signals, siginfo_t *info, const struct 
     return sigtimedwait(signals, info, limit);
 }
 #else
-// macOS has no sigtimedwait, and sigwait does not say who sent a signal. So a handler takes the signal while pselect
-// unblocks it.
+// macOS has no sigtimedwait, and sigwait does not report the sender of a signal. So this version catches the signal
+// with a handler, while pselect temporarily unblocks the signal.
 #include <pthread.h>
 #include <stddef.h>
 #include <sys/select.h>
 
 static pthread_t taker;
-// Where the handler puts the signal; NULL while no signal is asked for.
+// The buffer into which the handler copies the signal's info; NULL while no thread waits in cprocess_take_signal.
 static siginfo_t *volatile taken;
 static struct sigaction before[NSIG];
 
@@ -26,7 +26,7 @@ static void take(int number, siginfo_t *info, void *context) {
     if (taken != NULL && pthread_equal(pthread_self(), taker)) {
         *taken = *info;
     } else if (before[number].sa_handler == cprocess_die_of) {
-        // Another thread has unblocked the signal, and expects the usual handler.
+        // Another thread has unblocked the signal, and expects the previously installed handler to run.
         cprocess_die_of(number);
     } else if (taken != NULL) {
         pthread_kill(taker, number);
@@ -35,12 +35,13 @@ static void take(int number, siginfo_t *info, void *context) {
 
 static void install(int number, struct sigaction *old) {
     struct sigaction action = {.sa_sigaction = take, .sa_flags = SA_SIGINFO | SA_RESTART};
-    // One wait takes one signal.
+    // Block all signals in the handler, so that each wait consumes only one signal.
     sigfillset(&action.sa_mask);
     sigaction(number, &action, old);
 }
 
-// The default action of these signals is to ignore them, and setting it discards a pending one. So the handler stays.
+// Whether the handler stays installed after the wait. The default action of these signals is to ignore them, so
+// restoring the default would discard a pending signal.
 static int keeps_handler(int number) {
     return number == SIGCHLD || number == SIGWINCH;
 }

@@ -17,10 +17,10 @@ package enum RedlockCommand {
         "redlock admin", summary: "runs occasional maintenance tasks on the nodes", version: version,
         subcommands: [CarryOverCommand.subcommand, ForgetCountersCommand.subcommand])
 
-    /// The inherited state of the process. It must be used before anything else.
+    /// The inherited state of the process. Initialized lazily, so `main` must access it before doing anything else.
     static let start = ProcessStart()
 
-    /// Takes the signals of the process, and ends it with the exit code of the subcommand.
+    /// Sets up signal handling, runs the subcommand, and exits with the subcommand's exit code.
     package static func main() -> Never {
         let start = start
         Console.letSignalsEndWrites(start.ending)

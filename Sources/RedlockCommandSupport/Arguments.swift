@@ -1,7 +1,7 @@
 internal import RedlockIO
 package import RedlockPlatform
 
-/// An error in the arguments, with the correct usage.
+/// An error in the command-line arguments. The message explains the correct usage.
 package struct UsageError: Error, CustomStringConvertible {
     package let description: String
 
@@ -10,21 +10,22 @@ package struct UsageError: Error, CustomStringConvertible {
     }
 }
 
-/// The arguments of a command line, parsed as `getopt_long` does: options by name, and operands.
+/// Command-line arguments, parsed into options and operands in the style of `getopt_long`.
 ///
-/// Operands and the values of options are kept as bytes, because the name of a resource, a file or a prefix of keys
-/// need not be text.
+/// Operands and option values are stored as bytes, because resource names, file names and key prefixes need not be
+/// valid UTF-8.
 package struct Arguments: Sendable {
     package private(set) var operands: [[UInt8]] = []
     private let declared: [Option]
     private var found: [(name: String, value: [UInt8])] = []
-    /// The variable that each option has its value from, if it was not given.
+    /// Maps an option's name to the variable that supplied its value, from the environment or the configuration file.
     private var variables: [String: String] = [:]
 
     package enum Order: Sendable {
-        /// Options may stand between and after operands, up to a `--`.
+        /// Options may appear between and after operands, up to a `--`.
         case mixed
-        /// The first operand ends the options, as a program that runs another program needs.
+        /// Option parsing stops at the first operand. For subcommands that pass the remaining arguments to another
+        /// program.
         case optionsFirst
     }
 
@@ -33,7 +34,8 @@ package struct Arguments: Sendable {
         var words = words
         while let word = words.popFirst() {
             if word == Self.separator {
-                // A program that runs another must know where the other program's arguments begin.
+                // With `optionsFirst`, keep the `--`, so that the subcommand can tell where the other program's
+                // arguments begin.
                 operands += order == .optionsFirst ? [word] + words : Array(words)
                 break
             }
@@ -51,11 +53,13 @@ package struct Arguments: Sendable {
                 try parseShortOptions(word, words: &words)
             }
         }
-        // In the other order, operands may be the arguments of another program.
+        // Reject operands that are node URLs. Skip this check for `optionsFirst`, where the operands may be another
+        // program's arguments.
         if order == .mixed { try Self.refuseURLs(operands) }
     }
 
-    /// Throws if a word is a node's URL. As a name, it would be stored and printed with its password, and the node would be missing.
+    /// Throws if any word is a node URL. Otherwise the URL could be mistaken for a resource name: its password would be
+    /// stored and printed, and the node would be missing from the node list.
     package static func refuseURLs(_ words: [[UInt8]], as role: String = "an argument") throws(UsageError) {
         guard let scheme = words.compactMap(\.nodeScheme).first else { return }
         throw UsageError("\(role) is a node URL (\(scheme)://…); put --node before each URL, or set REDLOCK_NODES")
@@ -65,7 +69,7 @@ package struct Arguments: Sendable {
     private static let equals = UInt8(ascii: "=")
     private static let separator = [dash, dash]
 
-    /// Parses `--name`, `--name=VALUE`, or `--name` before its value.
+    /// Parses `--name`, `--name=VALUE` or `--name VALUE`.
     private mutating func parseLongOption(_ word: [UInt8], words: inout ArraySlice<[UInt8]>) throws(UsageError) {
         let parts = word.split(separator: Self.equals, maxSplits: 1, omittingEmptySubsequences: false)
         let spelling = String(decoding: parts[0], as: UTF8.self)
@@ -73,17 +77,18 @@ package struct Arguments: Sendable {
         try record(option, spelling: spelling, attached: parts.count == 2 ? parts[1] : nil, words: &words)
     }
 
-    /// Parses `-n`, `-nv`, `-w5`, `-nw5`, or `-w` before its value.
+    /// Parses `-n`, `-nv`, `-w5`, `-nw5` or `-w 5`.
     private mutating func parseShortOptions(_ word: [UInt8], words: inout ArraySlice<[UInt8]>) throws(UsageError) {
         let text = String(decoding: word, as: UTF8.self)
         let name = text.dropFirst().prefix { $0 != "=" }
-        // A long name with one dash would otherwise be read as letters and a value.
+        // Reject a long option written with one dash, which would otherwise be parsed as short options and a value.
         if name.count > 1, declared.contains(where: { $0.name == name }) {
             throw UsageError("unknown option -\(name.withoutCredentials); did you mean --\(name.withoutCredentials)?")
         }
         var rest = word.dropFirst()
         while let letter = rest.first {
-            // Letters are ASCII. Any other byte is no option; the error shows the whole character.
+            // Short options are ASCII. For any other byte, decode the whole character so that the error message can
+            // show it.
             let character =
                 letter < 0x80 ? Character(UnicodeScalar(letter)) : String(decoding: rest, as: UTF8.self).first!
             let spelling = "-\(character)"
@@ -94,7 +99,7 @@ package struct Arguments: Sendable {
                 throw word.count > spelling.utf8.count ? UsageError("\(error) (in \(text.withoutCredentials))") : error
             }
             rest = rest.dropFirst()
-            // `-w=5` means `-w5`. A flag accepts no value after an equals sign, whether its name is short or long.
+            // Accept `-w=5` as `-w5`. If the option is a flag, `record` rejects the value, as it does for `--flag=5`.
             let assigns = rest.first == Self.equals
             if option.value != nil || assigns {
                 let value = assigns ? rest.dropFirst() : rest
@@ -124,7 +129,7 @@ package struct Arguments: Sendable {
         found.append((option.name, value))
         if case .bytes = kind { return }
         guard let text = String(validating: value, as: UTF8.self) else {
-            // The error does not repeat the value, because it may contain a password.
+            // The error message omits the value, which may contain a password.
             throw UsageError("\(source(of: option.name)) is not valid UTF-8")
         }
         if case .choice(_, let choices) = kind, !choices.contains(text) {
@@ -133,7 +138,7 @@ package struct Arguments: Sendable {
         }
     }
 
-    /// Finds an option by its name, its letter, or an unambiguous beginning of its name, as `getopt_long` does.
+    /// Finds an option by its long name, its letter, or an unambiguous prefix of its long name, as `getopt_long` does.
     static func option(_ word: String, among options: [Option]) throws(UsageError) -> Option {
         if let exact = options.first(where: { $0.spellings.contains(word) }) {
             if let replacement = exact.replacement {
@@ -157,9 +162,11 @@ package struct Arguments: Sendable {
 // MARK: - Defaults
 
 extension Arguments {
-    /// Gives the options that are missing the values of their variables.
+    /// Fills in options that are not on the command line from their variables, in the environment or the configuration
+    /// file.
     ///
-    /// - Parameter known: The variables of all subcommands. Any other in the file is a mistake, and must not go unnoticed.
+    /// - Parameter known: The variable names of all subcommands. Any other variable in the file is reported as a
+    ///   mistake.
     mutating func addDefaults(known: Set<String>) throws(UsageError) {
         guard declared.contains(where: { $0.name == "config" }) else { return }
         let settings: Variables
@@ -182,7 +189,7 @@ extension Arguments {
         }
     }
 
-    /// For messages: the option, or the variable that has given its value.
+    /// Returns the source of an option's value, for error messages: `--name`, or the variable that supplied the value.
     package func source(of name: String) -> String { variables[name] ?? "--\(name)" }
 }
 
@@ -191,21 +198,21 @@ extension Arguments {
 extension Arguments {
     package func has(_ name: String) -> Bool { !allBytes(name).isEmpty }
 
-    /// The value as text. If the option is repeated, the last value counts.
+    /// The option's value as text. If the option is repeated, the last value is used.
     package func value(_ name: String) -> String? { values(name).last }
 
     package func values(_ name: String) -> [String] { allBytes(name).map { String(decoding: $0, as: UTF8.self) } }
 
-    /// The value as bytes. If the option is repeated, the last value counts.
+    /// The option's value as bytes. If the option is repeated, the last value is used.
     package func bytes(_ name: String) -> [UInt8]? { allBytes(name).last }
 
-    /// All values of an option, in their order.
+    /// All values of an option, in command-line order.
     package func allBytes(_ name: String) -> [[UInt8]] {
         precondition(declared.contains { $0.name == name }, "the option --\(name) is not declared")
         return found.filter { $0.name == name }.map(\.value)
     }
 
-    /// The value with its source; nil if it is not given, or if the subcommand has no such option.
+    /// The option's value and its source; nil if the option is not given, or if the subcommand has no such option.
     package func setting(_ name: String) -> SettingText? {
         found.last { $0.name == name }.map { SettingText($0.value, source: source(of: name)) }
     }
@@ -215,20 +222,22 @@ extension Arguments {
         do { return try setting(name)?.number(in: range) ?? otherwise } catch { throw UsageError(error.description) }
     }
 
-    /// See ``SettingText/time(in:)``.
+    /// Parses the option's value as a duration; nil if the option is not given. See ``SettingText/time(in:)`` for the
+    /// syntax.
     package func time(_ name: String, _ range: ClosedRange<Duration>? = nil) throws(UsageError) -> Duration? {
         guard has(name) else { return nil }
         do { return try setting(name)?.time(in: range) } catch { throw UsageError(error.description) }
     }
 
-    /// The operands as text. Throws if there are more than the limit.
+    /// Returns the operands as text. Throws if there are more than `limit` operands.
     package func words(atMost limit: Int) throws(UsageError) -> [String] {
         let words = operands.map { String(decoding: $0, as: UTF8.self) }
         guard words.count <= limit else { throw UsageError("unexpected argument '\(words[limit].withoutCredentials)'") }
         return words
     }
 
-    /// Checks the paths of output options before the work begins, because they are written only at its end.
+    /// Checks that all output paths are writable. Runs before the work begins, because the output is written only at
+    /// the end.
     func checkOutputs() throws(UsageError) {
         for option in declared {
             for path in values(option.name) {

@@ -1,15 +1,15 @@
-/// Tables for terminals.
+/// Formats tables for terminal output.
 package enum Columns {
     package static let space = "  "
 
-    /// Left-aligned columns under a bold header.
+    /// Returns a table of left-aligned columns under a bold header.
     package static func table(header: [String], rows: [[String]]) -> String {
         let lines = aligned([header] + rows, left: header.count)
         return ([Console.styled(lines[0], style: .strong)] + lines.dropFirst()).joined(separator: "\n")
     }
 
-    /// Aligns columns to their widest cell: the first `left` columns to the left, the others, usually numbers, to the
-    /// right.
+    /// Pads each column to its widest cell. The first `left` columns are left-aligned; the others, usually numbers, are
+    /// right-aligned.
     package static func aligned(_ rows: [[String]], left: Int = 1) -> [String] {
         padded(rows, left: left).map { row in
             var line = row.joined(separator: space)

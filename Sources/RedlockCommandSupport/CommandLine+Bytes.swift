@@ -2,10 +2,11 @@ internal import CRedlockProcess
 internal import RedlockPlatform
 
 extension [[UInt8]] {
-    /// The arguments of this program, as bytes.
+    /// Returns this program's command-line arguments as bytes. A C constructor function in `CRedlockProcess` saves the
+    /// arguments at startup.
     ///
-    /// - Parameter commandLine: Swift's own arguments, which it reads from /proc. They are used if the loader passed
-    ///   no arguments.
+    /// - Parameter commandLine: The fallback for C libraries such as musl, which pass no arguments to constructors.
+    ///   `CommandLine` is not the first choice, because Swift reads it from /proc.
     package init(of commandLine: CommandLine.Type) {
         let kept = unsafe cprocess_words()
         guard unsafe kept.count > 0, let words = unsafe kept.words else {

@@ -1,9 +1,9 @@
 package import RedlockPlatform
 
-/// The output of a program on standard output and standard error.
+/// Writes to standard output and standard error.
 ///
-/// The only control characters that a terminal gets are line breaks, tabs and the sequences that this type adds. All
-/// others are escaped, because names of commands, resources and nodes, and texts of servers, come from outside.
+/// All control characters are escaped, except newlines, tabs and the escape sequences that this type adds itself. This
+/// protects the terminal, because command names, resource names, node names and server messages are untrusted input.
 package enum Console {
     package enum Stream: CaseIterable, Sendable {
         case output
@@ -24,7 +24,8 @@ package enum Console {
 
     /// Prints one or more lines on standard error.
     ///
-    /// - Parameter isLast: Whether nothing follows. A full queue does not drop the last text.
+    /// - Parameter isLast: Whether this is the program's final message, which is not dropped even if the output queue
+    ///   is full.
     package static func complain(_ text: String, isLast: Bool = false) {
         write(text + "\n", to: .errors, isLast: isLast)
     }
@@ -35,7 +36,7 @@ package enum Console {
         return showsColours ? String(style.mark) + text + String(Style.end) : text
     }
 
-    /// Prints a line that the next one replaces. Prints nothing if standard error is no terminal.
+    /// Prints a progress line that overwrites the previous one. Prints nothing if standard error is not a terminal.
     package static func progress(_ text: String) {
         if errorsAreWatched { writeRaw("\r\u{1b}[K" + shown(text), to: .errors) }
     }
@@ -48,7 +49,8 @@ package enum Console {
     /// Whether standard output is a terminal with cursor control.
     package static let outputIsScreen = isatty(STDOUT_FILENO) == 1 && variable("TERM") != "dumb"
 
-    /// Lets blocked signals end the program while it waits for a reader of its output.
+    /// Unblocks `signals` during each later blocking write, so that they can terminate the program if nobody reads the
+    /// output.
     ///
     /// This has no effect on queued output.
     package static func letSignalsEndWrites(_ signals: sigset_t) {
@@ -72,32 +74,33 @@ package enum Console {
 // MARK: - Queues
 
 extension Console {
-    /// How long ``flush()`` waits for queued output, in nanoseconds.
+    /// The maximum time that ``flush()`` waits for queued output, in nanoseconds.
     private static let flushLimit: Int64 = 2_000_000_000
 
     private static let errorQueue = Locked<OutputQueue?>(nil)
 
-    /// Makes printing on standard error non-blocking. A thread writes the lines, and lines beyond `OutputQueue.limitBytes`
-    /// are dropped.
+    /// Makes printing on standard error non-blocking. A background thread writes the queued lines, and lines beyond
+    /// `OutputQueue.limitBytes` are dropped.
     ///
-    /// - Parameter droppedLine: Returns the line that says how many lines were dropped.
-    /// - Throws: ``ThreadError`` if the system refuses a thread.
+    /// - Parameter droppedLine: Returns the message that reports the number of dropped lines.
+    /// - Throws: ``ThreadError`` if the thread cannot be created.
     package static func queueErrors(droppedLine: @escaping @Sendable (Int) -> String) throws(ThreadError) {
         let queue = try OutputQueue(to: STDERR_FILENO, droppedLine: droppedLine)
         errorQueue.withLock { $0 = queue }
     }
 
-    /// Waits until queued output is written, at most 2 s. Call it before the program ends.
+    /// Waits up to 2 s for queued output to be written. Call this before the program exits.
     package static func flush() {
         errorQueue.withLock { $0 }?.flush(atMost: flushLimit)
     }
 
-    /// The `errno` of the first failed write to standard output; nil if none failed. A reader that left is no failure.
+    /// The `errno` of the first failed write to standard output; nil if none failed. A pipe closed by its reader is not
+    /// treated as a failure.
     package static var writeFailure: Int32? {
         if case .failed(let number) = outputProblem.withLock({ $0 }) { number } else { nil }
     }
 
-    /// The first problem of a write to standard output.
+    /// The first error from writing to standard output, including a closed pipe.
     private static let outputProblem = Locked<WriteProblem?>(nil)
 
     private static func write(_ text: String, to stream: Stream, isLast: Bool = false) {
@@ -120,8 +123,9 @@ extension Console {
 // MARK: - Marks
 
 extension Console.Style {
-    // Until a text is printed, Unicode noncharacters stand for the sequences of a terminal. This distinguishes them
-    // from sequences that came from outside.
+    // A styled text contains placeholders (Unicode noncharacters), which become ANSI escape sequences only when the
+    // text is printed. This keeps styles apart from untrusted input: any real escape sequence in the text is untrusted,
+    // and is made harmless.
 
     fileprivate static let end = Unicode.Scalar(0xfdd0 as UInt32)!
 
@@ -134,7 +138,8 @@ extension Console.Style {
 }
 
 extension Console {
-    /// The text as it is printed: marks become sequences, and other control characters are escaped.
+    /// Prepares text for printing: replaces style placeholders with ANSI escape sequences, and escapes other control
+    /// characters.
     private static func shown(_ text: String) -> String {
         let isPlain = text.utf8.allSatisfy { (0x20..<0x7f).contains($0) || $0 == 0x0a || $0 == 0x09 }
         if isPlain { return text }

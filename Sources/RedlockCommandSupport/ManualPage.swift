@@ -1,13 +1,13 @@
-/// The source of a page for man(1), in the macros of man(7).
+/// Builds the source of a manual page, using the macros of man(7).
 struct ManualPage {
     private(set) var text: String
 
-    /// Creates a page of section 1.
+    /// Creates a page in section 1 of the manual.
     ///
     /// - Parameters:
     ///   - name: The name by which `man` finds the page.
-    ///   - summary: What the subject does, in a line. `apropos` searches it.
-    ///   - source: The program and its version, for the page's foot.
+    ///   - summary: A one-line description, which `apropos` searches.
+    ///   - source: The program and its version, for the page footer.
     ///   - date: The date of that version, as `2026-02-03`.
     init(_ name: String, summary: String, source: String, date: String) {
         let title = Self.escaped(name.uppercased())
@@ -27,24 +27,24 @@ struct ManualPage {
         text += Self.filled(words)
     }
 
-    /// A word in bold type, and its explanation below it with a margin.
+    /// Appends a term in bold, followed by its indented explanation.
     mutating func entry(_ word: String, explanation: String) {
         text += ".TP\n\\fB\(Self.escaped(word))\\fR\n" + Self.filled(explanation)
     }
 
-    /// Text whose lines and spaces stay as they are.
+    /// Appends preformatted text, whose line breaks and spaces are preserved.
     mutating func verbatim(_ words: String) {
         let lines = words.split(separator: "\n", omittingEmptySubsequences: false).map { Self.line(String($0)) }
         text += ".nf\n" + lines.joined(separator: "\n") + "\n.fi\n"
     }
 
-    /// Wraps lines of the source, because tools complain about long ones.
+    /// Wraps the source text at 72 columns, because man page tools warn about long lines.
     private static func filled(_ words: String) -> String {
         Page.wrapped(words, columns: 72).map { line($0) + "\n" }.joined()
     }
 
     private static func line(_ text: String) -> String {
-        // A line that begins with one of these characters would be a request.
+        // Escape a leading period or apostrophe, because roff would interpret the line as a formatting command.
         let isRequest = text.hasPrefix(".") || text.hasPrefix("'")
         return (isRequest ? "\\&" : "") + escaped(text)
     }

@@ -1,6 +1,6 @@
 /// An option of a subcommand: `--name`, `--name VALUE`, `--name=VALUE`, `-n`, `-n VALUE`, `-nVALUE`.
 package struct Option: Sendable {
-    /// The value of an option, with its placeholder in the help.
+    /// The kind of value that an option takes. The first associated value is the placeholder shown in the help.
     package enum Value: Sendable {
         /// Any UTF-8 text.
         case text(String)
@@ -10,9 +10,9 @@ package struct Option: Sendable {
         case choice(String, [String])
         /// A file or a folder to read.
         case input(String)
-        /// A file to write. It is checked before the work begins.
+        /// A file to write. The path is checked before the subcommand runs.
         case output(String)
-        /// A folder to write files into. It is checked before the work begins.
+        /// A folder to write files into. The path is checked before the subcommand runs.
         case outputFolder(String)
 
         var placeholder: String {
@@ -26,23 +26,24 @@ package struct Option: Sendable {
 
     package let name: String
     package let short: Character?
-    /// Nil for a flag.
+    /// The kind of value that the option takes; nil for a flag.
     package let value: Value?
     package let help: String
-    /// The text to write instead of an option that does not exist; nil for an existing option.
+    /// Advice on what to use instead, if this option is declared only to be rejected (see `missing`); nil for a real
+    /// option.
     let replacement: String?
-    /// The heading under which the help lists it.
+    /// The heading under which the help lists this option.
     var group = ""
-    /// Another long name, as flock(1) has it.
+    /// An alternative long name, such as the one that flock(1) uses.
     var alias: String?
-    /// Whether the help leaves it out.
+    /// Whether the option is omitted from the help.
     var isHidden = false
-    /// The environment variable that gives the value if the option is missing.
+    /// The environment variable that supplies the value if the option is not on the command line.
     var variable: String?
-    /// Whether a value of the variable contains a password.
+    /// Tests whether a value of the option's environment variable contains a password.
     var hasPassword: @Sendable (String) -> Bool = { _ in false }
 
-    /// Other options refuse a node's URL.
+    /// Whether the option's value is a URL. All other options reject a node URL as their value.
     var takesURL: Bool { value?.placeholder == "URL" }
 
     package init(_ name: String, short: Character? = nil, value: Value, help: String) {
@@ -54,9 +55,10 @@ package struct Option: Sendable {
         self.init(name, short: short, value: nil, help: help, replacement: nil)
     }
 
-    /// Declares an option that similar programs have and this one does not. Help and completion leave it out.
+    /// Declares an unsupported option that users may know from similar programs, so that the error message can suggest
+    /// an alternative. Help and completion omit the option.
     ///
-    /// - Parameter replacement: The end of the error message, from "write …" on.
+    /// - Parameter replacement: The advice at the end of the error message, such as "use --time-limit".
     package static func missing(_ name: String, short: Character? = nil, replacement: String) -> Option {
         Option(name, short: short, value: nil, help: "", replacement: replacement)
     }
@@ -71,7 +73,7 @@ package struct Option: Sendable {
 
     package static let help = Option("help", short: "h", help: "print this help")
 
-    /// The same option, for maintainers only.
+    /// Returns a copy of the option that is omitted from the help. For options meant only for maintainers.
     package func hidden() -> Option {
         var option = self
         option.isHidden = true
@@ -84,7 +86,8 @@ package struct Option: Sendable {
         return option
     }
 
-    /// The same option, with a default from the ``Variables``.
+    /// Returns a copy of the option whose default comes from `variable`, in the environment or the configuration file
+    /// (see ``Variables``).
     package func orVariable(_ variable: String, hasPassword: @escaping @Sendable (String) -> Bool = { _ in false })
         -> Option
     {
@@ -94,10 +97,10 @@ package struct Option: Sendable {
         return option
     }
 
-    /// The help, with the alias and the variable.
+    /// The help text, followed by the option's alias and environment variable.
     var fullHelp: String { help + (alias.map { "; also --\($0)" } ?? "") + (variable.map { " [\($0)]" } ?? "") }
 
-    /// The option as the help shows it.
+    /// The option's syntax as shown in the help, such as `-w, --wait TIME`.
     var label: String {
         (short.map { "-\($0), " } ?? "") + "--" + name + (value.map { " \($0.placeholder)" } ?? "")
     }
@@ -109,7 +112,7 @@ package struct Option: Sendable {
 }
 
 extension [Option] {
-    /// The same options, which the help lists under this heading.
+    /// Returns copies of the options that the help lists under `heading`.
     package func under(_ heading: String) -> [Option] {
         map { option in
             var option = option

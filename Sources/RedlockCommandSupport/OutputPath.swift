@@ -1,8 +1,8 @@
 internal import RedlockPlatform
 
-/// Checks whether a path can be written. Work may take hours, so the check comes before it.
+/// Checks whether an output path is writable, so that a wrong path is reported before hours of work rather than after.
 enum OutputPath {
-    /// The problem with writing a file at the path; nil if there is none.
+    /// Returns the reason why a file cannot be written at `path`; nil if it can.
     static func problem(withFile path: String) -> String? {
         guard !path.isEmpty else { return "the path is empty" }
         if isFolder(path) { return "\(path.printable) is a directory" }

@@ -1,10 +1,10 @@
-/// Text for a terminal.
+/// Lays out help text for an 80-column terminal.
 package enum Page {
     package static let columns = 80
-    /// If an entry is wider, its explanation is on the next line.
+    /// The maximum width of a table's left column. A wider entry has its explanation on the next line.
     private static let widestEntry = 20
 
-    /// Two indented columns. The right one is wrapped.
+    /// Returns an indented two-column table, with the right column word-wrapped.
     package static func table(_ rows: [(left: String, right: String)]) -> String {
         let width = rows.map(\.left.count).filter { $0 <= widestEntry }.max() ?? 0
         let margin = String(repeating: " ", count: width + 4)

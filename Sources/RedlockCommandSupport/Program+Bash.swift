@@ -36,7 +36,7 @@ extension Program {
         """
     }
 
-    /// The program's name as part of function names in the scripts.
+    /// The program's name with underscores for dashes, for use in the function names of completion scripts.
     var identifier: String { String(name.map { $0 == "-" ? "_" : $0 }) }
 
     private func bashValues(_ subcommand: Subcommand) -> [String] {
@@ -57,7 +57,8 @@ extension Program {
 
     private func bashWords(_ subcommand: Subcommand) -> String {
         let words = subcommand.options.map { "--\($0.name)" } + subcommand.choices
-        // An operand that is not one of these words is a file, or any text.
+        // Complete file names only if the subcommand takes a FILE operand. Other operands are free text, or listed in
+        // `words`.
         let files =
             subcommand.operands.contains("FILE") ? "\n            [[ $current == -* ]] || { \(bashFiles("-f")); }" : ""
         return """

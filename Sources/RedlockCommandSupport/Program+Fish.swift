@@ -1,6 +1,6 @@
 extension Program {
-    /// A completion script for fish, with the help of each option. It works in a folder of completions and when it is
-    /// sourced.
+    /// A completion script for fish, with the help text of each option. The script can be installed in a completions
+    /// directory or sourced.
     var fishCompletion: String {
         """
         # Completion of \(name) for fish, printed by `\(name) completion fish`.

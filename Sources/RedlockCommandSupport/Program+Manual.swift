@@ -1,7 +1,8 @@
 internal import RedlockPlatform
 
 extension Program {
-    /// Prints the source of manual pages. It is for whoever installs the program, so the overview leaves it out.
+    /// The `manual` subcommand, which prints the source of man pages. Omitted from the help, because it is needed only
+    /// to install the program.
     var manualSubcommand: Subcommand {
         Subcommand(
             "manual", operands: "[SUBCOMMAND]", summary: "prints the source of a man page",
@@ -26,7 +27,7 @@ extension Program {
         ManualPage(name, summary: summary, source: "\(self.name) \(version)", date: versionDate)
     }
 
-    /// The page of the program itself. It refers to the pages of the subcommands.
+    /// The program's main man page, which refers to the pages of the subcommands.
     private var manual: String {
         var page = page(name, summary: summary)
         page.section("SYNOPSIS")
@@ -40,7 +41,7 @@ extension Program {
         return page.text
     }
 
-    /// The page of a subcommand.
+    /// Returns the man page of a subcommand.
     private func manual(of subcommand: Subcommand) -> String {
         var page = page(pageName(subcommand), summary: subcommand.summary)
         page.section("SYNOPSIS")
@@ -60,7 +61,7 @@ extension Program {
 }
 
 extension Option {
-    /// The help, and the words that the option takes if there are only a few.
+    /// The option's help text, followed by the allowed values if the option takes one of a fixed set.
     fileprivate var explanation: String {
         guard case .choice(let placeholder, let choices) = value else { return fullHelp }
         return "\(fullHelp); \(placeholder) is \(choices.alternatives)"

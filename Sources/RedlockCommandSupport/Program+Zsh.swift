@@ -1,6 +1,6 @@
 extension Program {
-    /// A completion script for zsh, with the help of each option. It works in a directory of `$fpath` and when it is
-    /// sourced.
+    /// A completion script for zsh, with the help text of each option. The script can be installed in a directory of
+    /// `$fpath` or sourced.
     var zshCompletion: String {
         """
         #compdef \(name)
@@ -30,7 +30,7 @@ extension Program {
     private func zshArguments(_ subcommand: Subcommand) -> String {
         var specifications = subcommand.options.flatMap { option in
             option.spellings.map { spelling in
-                // An option may be repeated, and its value may follow an equals sign.
+                // The leading `*` tells zsh that the option may be repeated.
                 guard let value = option.value else { return quoted("*\(spelling)[\(escaped(option.help))]") }
                 // Complete `--wait=5` and `-w5`, and the forms with a space.
                 let attached = spelling.hasPrefix("--") ? "=" : "+"
@@ -66,7 +66,7 @@ extension Program {
         "'" + text.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "'\\''") + "'"
     }
 
-    /// Escapes brackets and colons, which have a meaning for `_arguments`.
+    /// Escapes brackets and colons, which are special characters for zsh's `_arguments`.
     private func escaped(_ text: String) -> String {
         text.reduce(into: "") { $0 += "[]:".contains($1) ? "\\\($1)" : String($1) }
     }

@@ -1,18 +1,18 @@
 internal import RedlockPlatform
 
-/// A program with subcommands. It finds the requested subcommand, and has the parts that all share: help, version,
-/// completion, and errors about arguments.
+/// A command-line program with subcommands. Dispatches to the requested subcommand, and provides help, version, shell
+/// completion and usage errors.
 package struct Program: Sendable {
     /// The exit code for wrong arguments, from sysexits.h.
     package static let usageCode: Int32 = 64
 
     package let name: String
-    /// What the program is, in a few words.
+    /// A description of the program in a few words.
     package let summary: String
     package let version: String
-    /// The program's own subcommands. Help, completion and version are added to them.
+    /// The program's own subcommands, not including the built-in `help`, `completion` and `version`.
     package let subcommands: [Subcommand]
-    /// The subcommands for the program's developers. The overview, the manual and the completions leave them out.
+    /// Subcommands for the program's developers, which are omitted from the help, the manual and the completions.
     private let unlisted: [Subcommand]
     /// The notes at the end of the help.
     package let notes: String
@@ -29,9 +29,11 @@ package struct Program: Sendable {
         self.unlisted = unlisted
     }
 
-    /// Runs the subcommand that the words after the program's name request, and returns its exit code.
+    /// Runs the requested subcommand, and returns its exit code.
     ///
-    /// - Parameter siblings: The subcommands of an enclosing program, whose variables may stand in the same configuration file.
+    /// - Parameter words: The command-line arguments, without the program's name.
+    /// - Parameter siblings: The subcommands of an enclosing program, whose variables may appear in the same
+    ///   configuration file.
     /// - Throws: The errors of the subcommand, except ``UsageError``, which is printed.
     package func run(_ words: [[UInt8]], siblings: [Subcommand] = []) async throws -> Int32 {
         guard let first = words.first.map({ String(decoding: $0, as: UTF8.self) }) else {
@@ -58,7 +60,7 @@ package struct Program: Sendable {
         }
     }
 
-    /// This program as a subcommand of another one.
+    /// Wraps this program as a subcommand of another program, as in `redlock admin`.
     package func asSubcommand(_ word: String, beside siblings: [Subcommand]) -> Subcommand {
         Subcommand(
             word, operands: "SUBCOMMAND [options] [...]", summary: summary, order: .optionsFirst,
@@ -143,10 +145,10 @@ package struct Program: Sendable {
 // MARK: - Mistakes
 
 extension Program {
-    /// Prints what is wrong and what to do next. If the flag `--json` was given, it prints JSON.
+    /// Prints a usage error and a pointer to the help. The output is JSON if `--json` was given.
     private func complain(_ error: UsageError, about subcommand: Subcommand?, words: [[UInt8]]) {
         let place = ([name] + (subcommand.map { [$0.name] } ?? [])).joined(separator: " ")
-        // If the subcommand was help, point to the overview of all subcommands.
+        // For an error in the `help` subcommand itself, point to the overview of all subcommands.
         let subject = subcommand.map { $0.name == "help" ? "" : " " + $0.name } ?? ""
         let help = "`\(name) help\(subject)` shows the details"
         guard let subcommand, Self.wantsJSON(subcommand, words: words) else {
@@ -160,8 +162,8 @@ extension Program {
         Console.complain(object.text)
     }
 
-    /// Whether a flag `--json` was given. The words may be wrong in any way, so each word before a `--` is checked by
-    /// itself.
+    /// Whether the flag `--json` was given. The command line may be unparsable, so each word before a `--` is checked
+    /// separately.
     private static func wantsJSON(_ subcommand: Subcommand, words: [[UInt8]]) -> Bool {
         words.map { String(decoding: $0, as: UTF8.self) }.prefix { $0 != "--" }.contains { word in
             guard let option = try? Arguments.option(word, among: subcommand.options) else { return false }

@@ -1,16 +1,17 @@
-/// A subcommand of a program: its name, arguments, help and action. To add a subcommand, create one of these.
+/// A subcommand of a program: its name, arguments, help and action. To add a subcommand, pass an instance to
+/// ``Program``.
 package struct Subcommand: Sendable {
     package let name: String
     /// The operands after the options, as the help shows them: `RESOURCE -- COMMAND [ARGUMENT...]`.
     package let operands: String
-    /// What the subcommand does, from "runs …" on. It is a line of the overview and the first line of the
-    /// subcommand's help.
+    /// A one-line description that starts with a verb, such as "runs a command…". Shown in the list of subcommands, and
+    /// at the top of the subcommand's help.
     package let summary: String
     package let options: [Option]
-    /// Hidden options, and those that the subcommand does not have, with what to write instead.
+    /// The options omitted from the help: hidden options, and unsupported options that only suggest a replacement.
     let unlisted: [Option]
     package let order: Arguments.Order
-    /// Possible words for an operand, for completion.
+    /// The possible values of an operand, for shell completion.
     package let choices: [String]
     /// The notes after the options in the help.
     package let notes: String
@@ -33,7 +34,7 @@ package struct Subcommand: Sendable {
         self.run = run
     }
 
-    /// The words of a command line, with placeholders.
+    /// Returns the synopsis, such as `redlock list [options] [PREFIX]`.
     func usage(of program: String) -> String {
         [program, name, options.count > 1 ? "[options]" : "", operands].filter { !$0.isEmpty }.joined(separator: " ")
     }

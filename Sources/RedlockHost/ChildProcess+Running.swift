@@ -1,23 +1,23 @@
 internal import RedlockPlatform
 
 extension ChildProcess {
-    /// The outcome of a program that ran to its end.
+    /// The exit status and the output of a program that has finished.
     package struct Outcome: Sendable {
         package let status: Status
-        /// The output on standard output and standard error, in the order in which it came.
+        /// The program's standard output and standard error, interleaved in the order of writing.
         package let text: String
 
         package var lines: [String] { text.split(separator: "\n").map { String($0) } }
     }
 
-    /// Runs a program in a session of its own, with empty standard input. Waits until the program has ended and its
-    /// output is closed, by it and by any process that it left running.
+    /// Runs a program in a new Unix session, with empty standard input. Blocks until the program has exited and its
+    /// output is closed. A background process that keeps the output open therefore delays the return.
     package static func run(_ words: [String]) throws(SpawnError) -> Outcome {
         let (childEnd, ownEnd) = try socketPair()
         defer { close(ownEnd) }
         let child: ChildProcess
         do {
-            // Only the child may keep this end open, or the output would never end.
+            // Close this process's copy of the child's end, or the read loop below would never see end-of-file.
             defer { close(childEnd) }
             child = try ChildProcess(words, output: childEnd, errors: childEnd)
         }

@@ -1,25 +1,25 @@
 package import CRedlockProcess
 internal import RedlockPlatform
 
-/// A program that this process has started, by its process id.
+/// A child process, identified by its process ID.
 ///
-/// The owner must end it and wait for it. The system does not reuse a process id before it was waited for.
+/// The owner must terminate and reap the child. The system does not reuse the process ID until the child is reaped.
 package final class ChildProcess: Sendable {
     package let id: pid_t
 
     package enum Family: Sendable {
-        /// A session of its own: Ctrl-C in a terminal does not reach it.
+        /// The child starts a new Unix session, so Ctrl-C in a terminal does not reach it.
         case ownSession
-        /// A process group of its own in this session. The group can be signalled as a whole.
+        /// The child starts a new process group in the current Unix session. The group can be signalled as a whole.
         case ownGroup
     }
 
     /// One of the child's standard streams.
     package enum Stream: Sendable {
         case null
-        /// A copy of this descriptor.
+        /// The stream is a duplicate of this descriptor.
         case descriptor(Int32)
-        /// The descriptor with the same number in this process, even if it is closed.
+        /// The stream is inherited from this process, even if it is closed.
         case inherited
 
         fileprivate var number: Int32 {
@@ -31,32 +31,33 @@ package final class ChildProcess: Sendable {
         }
     }
 
-    /// The conditions of a start, besides the arguments.
+    /// The settings for starting a child, other than its arguments.
     package struct Conditions: Sendable {
         package var input = Stream.null
         package var output = Stream.null
         package var errors = Stream.null
         package var family = Family.ownSession
-        /// Variables as `NAME=value`. They replace variables of this process with the same name.
+        /// Additional environment variables, as `NAME=value`. They override inherited variables with the same name.
         package var environment: [[UInt8]] = []
-        /// Variables of this process that the child does not get.
+        /// The names of environment variables that the child does not inherit.
         package var withoutVariables: [String] = []
-        /// The child's signal state. If nil, no signal is blocked, and signals that this process ignores are ignored.
+        /// The child's initial signal state. If nil, the child blocks no signals, and ignores those that this process
+        /// ignores.
         package var signals: SignalState?
-        /// The signal that the child gets when the *thread* that started it has ended, however it ended; nil for
-        /// none. It does not reach the child's own children, nor a child that has changed its user.
+        /// The signal that the child receives when the *thread* that started it exits for any reason; nil for none. The
+        /// signal is not sent to the child's own children, or to a child that has changed its user ID.
         package var deathSignal: Int32?
 
         package init() {}
     }
 
-    /// The status of a child.
+    /// The status of a child, as reported by `waitpid`.
     package enum Status: Hashable, Sendable {
         case exited(Int32)
         case signalled(Int32)
-        /// Stopped by this signal. The child may continue.
+        /// The child was stopped by this signal, and may be continued.
         case stopped(Int32)
-        /// The child has ended, but other code took its status.
+        /// The child has exited, but its status is lost because other code reaped it.
         case unknown
     }
 
@@ -81,11 +82,11 @@ package final class ChildProcess: Sendable {
         self.id = id
     }
 
-    /// Starts a program, by default in a session of its own.
+    /// Starts a program, by default in a new Unix session.
     ///
     /// - Parameters:
-    ///   - input: The descriptor that becomes its standard input; nil for `/dev/null`. The same applies to the other
-    ///     streams.
+    ///   - input: The descriptor for the child's standard input; nil for `/dev/null`. `output` and `errors` work in the
+    ///     same way.
     package convenience init(
         _ arguments: [String], input: Int32? = nil, output: Int32? = nil, errors: Int32? = nil,
         family: Family = .ownSession
@@ -117,7 +118,7 @@ package final class ChildProcess: Sendable {
 
 extension ChildProcess {
     package enum SignalFailure: Error, Hashable {
-        /// The child has ended.
+        /// No process is left to receive the signal.
         case gone
         /// The system does not allow the signal, because the child runs as another user.
         case notPermitted
@@ -127,22 +128,22 @@ extension ChildProcess {
         _ = kill(id, number)
     }
 
-    /// Sends a signal to all processes of the child's group that still exist and that this user may signal.
+    /// Sends a signal to every process in the child's group that this user may signal.
     ///
-    /// - Throws: `notPermitted` if this user may signal none of the group; `gone` if none is left.
+    /// - Throws: `notPermitted` if this user may signal no process in the group; `gone` if the group is empty.
     package func signalGroup(_ number: Int32) throws(SignalFailure) {
         guard kill(-id, number) != 0 else { return }
         throw errno == EPERM ? .notPermitted : .gone
     }
 
-    /// Whether the group has any process left: the child, another one, or one that has ended and was not waited for.
+    /// Whether any process is left in the child's process group, including zombies.
     package var hasGroup: Bool { kill(-id, 0) == 0 || errno == EPERM }
 }
 
 // MARK: - Waiting
 
 extension ChildProcess {
-    /// Blocks until the child has ended. Call it once.
+    /// Blocks until the child exits, and reaps it. Call this method only once.
     @discardableResult
     package func wait() -> Status {
         var status: Int32 = 0
@@ -152,8 +153,7 @@ extension ChildProcess {
         return Self.status(status)
     }
 
-    /// Returns the change of the child's status since the last call, without waiting: it ended or was stopped. Nil if
-    /// nothing changed.
+    /// Returns the child's new status if it has exited or stopped since the last call, or else nil. Does not block.
     package func poll() -> Status? {
         var status: Int32 = 0
         switch unsafe waitpid(id, &status, WNOHANG | WUNTRACED) {
@@ -163,11 +163,11 @@ extension ChildProcess {
         }
     }
 
-    /// Takes the status of all ended children except this one. Such children are orphans that this process inherits
-    /// as process 1 or as a subreaper, and children of a program that became this one by `exec`.
+    /// Reaps all exited children except `child`. A process can have children that it did not spawn: orphans that it
+    /// adopted as PID 1 or as a subreaper, and children of the program that ran before `exec`.
     package static func reapOthers(than child: ChildProcess?) {
-        // A status can be taken only once. Leave this child's status for ``poll()``, and the children behind it for
-        // the next call.
+        // Do not reap `child` here, because ``poll()`` needs its exit status. `waitid` keeps reporting `child` until it
+        // is reaped, so the loop must stop there. A later call reaps the remaining children.
         while let id = endedChild(), id != child?.id {
             var status: Int32 = 0
             guard unsafe waitpid(id, &status, WNOHANG) == id else { return }
@@ -180,7 +180,7 @@ extension ChildProcess {
         return unsafe waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0
     }
 
-    /// An ended child, without taking its status; nil if there is none.
+    /// Returns the ID of an exited child without reaping it; nil if there is none.
     private static func endedChild() -> pid_t? {
         var info = unsafe siginfo_t()
         guard unsafe waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 else { return nil }
@@ -188,20 +188,20 @@ extension ChildProcess {
         return id == 0 ? nil : id
     }
 
-    /// Decodes the status of `waitpid`, as its C macros do. Swift cannot call those.
+    /// Decodes a `waitpid` status like the C macros (`WIFEXITED` and others), which Swift cannot call.
     private static func status(_ raw: Int32) -> Status {
         if raw & 0xff == 0x7f { return .stopped((raw >> 8) & 0xff) }
         return raw & 0x7f == 0 ? .exited((raw >> 8) & 0xff) : .signalled(raw & 0x7f)
     }
 }
 
-/// An array of C strings that ends with null, as `execve` takes it.
+/// A null-terminated array of C strings, as `execve` expects.
 @unsafe
 private struct CStrings {
     let pointers: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>
     private let count: Int
 
-    /// - Parameter words: Bytes other than zero. The rest after a zero byte is cut off.
+    /// - Parameter words: The strings, as bytes. A string that contains a zero byte is truncated there.
     init(_ words: [[UInt8]]) {
         unsafe count = words.count
         unsafe pointers = .allocate(capacity: count + 1)

@@ -1,8 +1,8 @@
 internal import RedlockPlatform
 
-/// Functions for the content of folders and files.
+/// Helpers that list and create folders, and read files.
 package enum Folder {
-    /// The sorted names in a folder; nil if it cannot be read.
+    /// Returns the sorted names of a folder's entries; nil if the folder cannot be read.
     package static func names(in path: String) -> [String]? {
         guard let directory = unsafe opendir(path) else { return nil }
         defer { unsafe closedir(directory) }
@@ -16,7 +16,7 @@ package enum Folder {
         return names.sorted()
     }
 
-    /// The parent of temporary folders: TMPDIR, or /tmp if that is not set.
+    /// The folder for temporary files: `TMPDIR`, or `/tmp` if that variable is not set.
     package static var temporary: String {
         environmentVariable("TMPDIR") ?? "/tmp"
     }

@@ -1,12 +1,12 @@
 package import CRedlockProcess
 internal import RedlockPlatform
 
-/// The signals that a process blocks and ignores. A program that changes its own signal state starts others with the
-/// state that it inherited.
+/// The signals that a process blocks and ignores. A program saves this state before changing it, so that its children
+/// can start with the state that the program itself inherited.
 package struct SignalState: Sendable {
     package private(set) var blocked = sigset_t()
     package private(set) var ignored = sigset_t()
-    /// All other signals: they have the default action or a handler.
+    /// The signals that are not ignored: they have the default action or a handler.
     package private(set) var defaults = sigset_t()
 
     /// The current state of this thread and process.
@@ -16,7 +16,7 @@ package struct SignalState: Sendable {
         return state
     }
 
-    /// Whether a program with this state would notice the signal.
+    /// Whether the signal is neither blocked nor ignored in this state.
     package func takes(_ number: Int32) -> Bool {
         var blocked = blocked
         var ignored = ignored

@@ -1,7 +1,7 @@
-// A document is read as a whole, and everything that is not JSON is an error.
+// The parser reads a complete document at once, and rejects anything that is not JSON.
 
 extension JSON {
-    /// Reads a whole document.
+    /// Parses a complete document.
     package init(parsing bytes: [UInt8]) throws(ParseError) {
         var reader = JSONReader(bytes)
         self = try reader.readDocument()
@@ -13,9 +13,10 @@ extension JSON {
 }
 
 private struct JSONReader {
-    /// The largest depth of nested arrays and objects.
+    /// The maximum nesting depth of arrays and objects.
     static let maximumDepth = 32
-    /// The largest number of members of one object. Each new key is compared with all before it.
+    /// The maximum number of members in one object. Limits the cost of the duplicate check, which compares each key
+    /// with all earlier keys.
     static let maximumMembers = 1_000
 
     let bytes: [UInt8]

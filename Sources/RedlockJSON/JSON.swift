@@ -1,13 +1,13 @@
 internal import RedlockPlatform
 
-/// A JSON value. Its objects keep the order of their keys.
+/// A JSON value whose objects preserve the order of their keys.
 ///
 /// Does not use Foundation, because schedules and reports must be byte for byte the same on every run.
 package indirect enum JSON: Hashable, Sendable {
     case null
     case bool(Bool)
     case number(Int64)
-    /// Written only: a document with a fraction is not read.
+    /// A floating-point number, for output only. The parser rejects numbers with a fraction.
     case decimal(Double)
     case string(String)
     case array([JSON])
@@ -27,7 +27,7 @@ package indirect enum JSON: Hashable, Sendable {
         package var description: String
     }
 
-    /// An object with its members in the given order. Members without a value are left out.
+    /// Creates an object with the members in the given order. Members whose value is nil are omitted.
     package static func record(_ members: KeyValuePairs<String, JSON?>) -> JSON {
         .object(members.compactMap { key, value in value.map { Member(key, value: $0) } })
     }
@@ -62,7 +62,7 @@ extension JSON {
         return text
     }
 
-    /// The ``compact`` form with escapes for all characters that are not ASCII.
+    /// The ``compact`` form with all non-ASCII characters escaped.
     package var ascii: String {
         compact.utf16.reduce(into: "") { text, unit in
             if unit < 0x80 {
@@ -75,7 +75,7 @@ extension JSON {
 
     private static func escape(_ unit: UInt16) -> String { "\\u" + ("000" + String(unit, radix: 16)).suffix(4) }
 
-    /// The value indented by two spaces. A part that fits on one line stays on one line.
+    /// The value pretty-printed with an indent of two spaces. An array or object that fits on one line is not split.
     package var pretty: String {
         var text = ""
         write(to: &text, indent: 0, separators: Separators(element: ", ", key: ": "))
@@ -138,7 +138,7 @@ extension JSON {
             case "\n": text += "\\n"
             case "\t": text += "\\t"
             case _ where !scalar.isPrintable:
-                // The text may be read on a terminal.
+                // Escape unprintable characters, because the output may be shown on a terminal.
                 for unit in UTF16.encode(scalar)! { text += escape(unit) }
             default: text.unicodeScalars.append(scalar)
             }

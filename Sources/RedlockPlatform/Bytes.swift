@@ -1,11 +1,13 @@
 extension [UInt8] {
-    /// The bytes as text on one line. If they are not printable UTF-8, all but printable ASCII are shown as `\xNN`.
+    /// The bytes as one line of text. If the bytes are not printable UTF-8, every byte outside printable ASCII is shown
+    /// as `\xNN`.
     package var printable: String { plainText ?? escaped(besides: "") }
 
-    /// The bytes as one word of a shell command that can be copied.
+    /// The bytes quoted as one shell word, for commands that the user can copy and paste.
     package var shellWord: String {
         guard let text = plainText else { return "$'\(escaped(besides: #"'\"#))'" }
-        // By scalars, because a quote with an accent is another character, and still a quote to the shell.
+        // Search the Unicode scalars for single quotes. A search by `Character` would miss a quote that is followed by
+        // a combining accent, and the shell would then see an unescaped quote.
         return "'" + text.unicodeScalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined() + "'"
     }
 

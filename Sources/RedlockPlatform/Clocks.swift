@@ -1,4 +1,5 @@
-/// The clock behind `ContinuousClock`: monotonic, and it continues while the machine is suspended.
+/// The ID of the clock that `ContinuousClock` uses. The clock is monotonic, and keeps running while the machine is
+/// suspended.
 @inlinable
 public var continuousClockID: clockid_t {
     #if canImport(Darwin)
@@ -8,7 +9,7 @@ public var continuousClockID: clockid_t {
     #endif
 }
 
-/// The time of a clock, in nanoseconds.
+/// Returns the current time of a clock, in nanoseconds.
 @inlinable
 public func readClock(_ clock: clockid_t) -> Int64 {
     var time = timespec()
@@ -17,7 +18,7 @@ public func readClock(_ clock: clockid_t) -> Int64 {
 }
 
 extension timespec {
-    /// Splits nanoseconds that are not negative.
+    /// Creates a `timespec` from a non-negative number of nanoseconds.
     @inlinable
     public init(nanoseconds: Int64) {
         self.init(tv_sec: Int(nanoseconds / 1_000_000_000), tv_nsec: Int(nanoseconds % 1_000_000_000))

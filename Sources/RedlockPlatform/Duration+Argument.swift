@@ -1,6 +1,6 @@
 extension Duration {
-    /// A unit in an argument. The cases are in the order of their lengths, and `ms` is before `s` because `s` is a
-    /// suffix of it.
+    /// The unit suffix of a duration argument. The cases must stay ordered from shortest to longest, and `ms` must be
+    /// matched before `s`, which is a suffix of `ms`.
     package enum Unit: String, CaseIterable, Sendable {
         case milliseconds = "ms"
         case seconds = "s"
@@ -19,20 +19,20 @@ extension Duration {
         }
     }
 
-    /// Creates a duration from an argument such as `500ms`; nil if the text is none.
+    /// Parses a duration argument such as `500ms`. Returns nil if the text is not a valid duration.
     package init?(argument text: String) {
         let named = Unit.allCases.first { text.hasSuffix($0.rawValue) }
         let unit = named ?? .seconds
         let number = text.dropLast(named?.rawValue.count ?? 0)
         guard let value = Double(number), number.allSatisfy({ $0.isNumber || $0 == "." }) else { return nil }
         let seconds = value * (unit.length / .seconds(1))
-        // Beyond this, the number of nanoseconds would overflow.
+        // Reject huge values, so that the number of nanoseconds cannot overflow.
         guard seconds <= 1e9 else { return nil }
         self = .nanoseconds(Int64((seconds * 1e9).rounded()))
     }
 
-    /// The duration as an argument: a whole number of the largest unit up to hours that fits, otherwise rounded to
-    /// milliseconds.
+    /// The duration formatted as an argument, in the largest unit up to hours that divides it exactly. If no unit does,
+    /// the duration is rounded to milliseconds.
     package var argument: String {
         let unit =
             Unit.allCases.last { $0 != .days && attoseconds.isMultiple(of: $0.length.attoseconds) } ?? .milliseconds

@@ -1,10 +1,11 @@
-/// A system library that is loaded at run time; see CRedlockLinux/loader.h. As a global constant, it is loaded at its first use.
+/// A system library that is loaded at run time; see CRedlockLinux/loader.h. Store it in a global constant, so that the
+/// library is loaded on first use.
 package struct DynamicLibrary<Functions>: @unchecked Sendable {
     package let functions: Functions
-    /// Why the library cannot be used; nil if it can.
+    /// The error message if the library could not be loaded; otherwise nil.
     package let failure: String?
 
-    /// - Parameter package: What to install if the library is missing.
+    /// - Parameter package: The system package that the error message tells the user to install.
     package init(_ empty: Functions, package: String, load: (inout Functions) -> UnsafePointer<CChar>?) {
         var functions = empty
         failure = unsafe load(&functions).map { unsafe "\(String(cString: $0)); install \(package)" }

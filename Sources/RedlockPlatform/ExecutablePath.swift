@@ -2,7 +2,7 @@
 internal import MachO
 #endif
 
-/// The path of the running program's file; empty if the system does not say it.
+/// The path of the running executable; empty if the system does not provide it.
 package let executablePath: String = {
     var path = [CChar](repeating: 0, count: 4_096)
     #if canImport(Darwin)

@@ -1,4 +1,4 @@
-/// What errors tell the user to install: Homebrew's packages on macOS, and Debian's elsewhere.
+/// Installation advice for error messages. Names Homebrew packages on macOS, and Debian packages elsewhere.
 package enum InstallAdvice {
     #if canImport(Darwin)
     package static let openSSLPackage = "openssl@3 with Homebrew"
@@ -18,7 +18,7 @@ package enum InstallAdvice {
     }
     #endif
 
-    /// How to turn a package trait on, in a package that depends on this one and for the command.
+    /// Returns instructions for enabling a package trait, both for users of the library and for users of the command.
     private static func enable(trait: String, package: String, command: String) -> String {
         "install \(package) and enable the package trait \(trait): add `traits: [\"\(trait)\"]` to the `.package(…)` of "
             + "redlock in your Package.swift, or build the command with `\(command)`"

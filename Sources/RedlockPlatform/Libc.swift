@@ -1,9 +1,9 @@
-// Every other module gets the C library by `import RedlockPlatform`.
+// This module re-exports the C library, so all other modules get it with `import RedlockPlatform`.
 //
-// `canImport(Glibc) && !PORTABLE` chooses the calls that only Linux has. The other branches use POSIX, and
-// `make test-portable` runs them on Linux. No test has run a branch for Darwin.
+// The condition `canImport(Glibc) && !PORTABLE` selects Linux-only calls. The other branches use POSIX, and
+// `make test-portable` runs them on Linux. No test has run the Darwin branches.
 //
-// What a lock cycle calls is public and inlinable, so that it costs no call into this module.
+// Functions on the hot path of acquiring and releasing a lock are public and inlinable, to avoid cross-module calls.
 #if canImport(Darwin)
 @_exported public import Darwin
 #else
@@ -13,13 +13,13 @@
 /// The system's message for an error number.
 package func describeError(_ number: Int32) -> String {
     unsafe withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { buffer in
-        // This is the POSIX variant: it is thread-safe, fills the buffer and returns a status.
+        // Swift imports the POSIX variant of `strerror_r`, which is thread-safe, fills the buffer and returns a status.
         unsafe strerror_r(number, buffer.baseAddress!, buffer.count) == 0
             ? unsafe String(cString: buffer.baseAddress!) : "error \(number)"
     }
 }
 
-/// The value of an environment variable; nil if it is not set. Bytes that are not UTF-8 are replaced.
+/// Returns the value of an environment variable, or nil if it is not set. Invalid UTF-8 becomes replacement characters.
 package func environmentVariable(_ name: String) -> String? {
     unsafe getenv(name).map { unsafe String(cString: $0) }
 }
@@ -35,7 +35,6 @@ package func fillWithRandomBytes(_ buffer: UnsafeMutableRawBufferPointer) -> Boo
 }
 
 extension stat {
-    /// When the file's content was last changed.
     package var modified: timespec {
         #if canImport(Darwin)
         st_mtimespec

@@ -1,15 +1,15 @@
-/// A value that only one thread at a time can access. Copies share one value.
+/// A value protected by a mutex. Copies of a `Locked` share the same value.
 ///
-/// It uses a POSIX mutex and not the standard library's `Mutex`. On Linux, the thread sanitizer understands the
+/// Uses a POSIX mutex instead of the standard library's `Mutex`. On Linux, the thread sanitizer understands the
 /// ordering of a POSIX mutex, but reports every use of `Mutex` as a race.
 ///
-/// The type is public and inlinable, because otherwise other modules do not get a specialized copy of its code.
+/// The type is public and inlinable, so that other modules can specialize its generic code.
 @safe
 public struct Locked<Value>: @unchecked Sendable {
-    /// One object holds the value and the mutex behind it.
+    /// A single allocation that holds the value, followed by the mutex.
     @usableFromInline let storage: ManagedBuffer<Value, pthread_mutex_t>
 
-    /// Creates a value that nothing else shares.
+    /// Creates a new mutex that protects the value.
     @inlinable
     public init(_ value: Value) {
         unsafe storage = LockedStorage<Value>.create(minimumCapacity: 1) { storage in
@@ -23,8 +23,8 @@ public struct Locked<Value>: @unchecked Sendable {
         }
     }
 
-    /// Runs `body` while no other thread accesses the value. It is not recursive. `body` must not be slow or call
-    /// foreign code.
+    /// Runs `body` with the mutex locked. The mutex is not recursive. `body` must be fast, and must not call unknown
+    /// code such as callbacks.
     @inlinable
     public func withLock<Result, Failure>(
         _ body: (inout Value) throws(Failure) -> Result

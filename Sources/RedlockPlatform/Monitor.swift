@@ -1,6 +1,6 @@
-/// A value that only one thread at a time can access. Threads can wait for a change of it.
+/// A value protected by a mutex, with a condition variable on which threads can wait for the value to change.
 ///
-/// It is for threads that may block. Tasks must not wait here.
+/// Waiting blocks the thread, so Swift concurrency tasks must not wait on a monitor.
 @safe
 package final class Monitor<Value>: @unchecked Sendable {
     private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
@@ -29,7 +29,7 @@ package final class Monitor<Value>: @unchecked Sendable {
         unsafe mutex.deallocate()
     }
 
-    /// Changes the value, and wakes all waiting threads to check it.
+    /// Runs `body` with the mutex locked, and then wakes all waiting threads.
     package func update<Result>(_ body: (inout Value) -> Result) -> Result {
         unsafe pthread_mutex_lock(mutex)
         defer {
@@ -39,10 +39,10 @@ package final class Monitor<Value>: @unchecked Sendable {
         return body(&value)
     }
 
-    /// Waits until `body` returns a value. `body` is called at once, and after each change.
+    /// Blocks until `body` returns a non-nil result. `body` is called immediately, and again after each update.
     ///
-    /// - Parameter limit: The longest time to wait, in nanoseconds; nil for no limit.
-    /// - Returns: Nil if the limit came first.
+    /// - Parameter limit: The timeout, in nanoseconds; nil to wait forever.
+    /// - Returns: The result of `body`, or nil on timeout.
     package func wait<Result>(atMost limit: Int64? = nil, for body: (inout Value) -> Result?) -> Result? {
         unsafe pthread_mutex_lock(mutex)
         defer { unsafe pthread_mutex_unlock(mutex) }
@@ -54,7 +54,8 @@ package final class Monitor<Value>: @unchecked Sendable {
         }
     }
 
-    /// Returns false if the deadline came first, in nanoseconds of the monotonic clock.
+    /// Waits on the condition variable, and returns false on timeout. The deadline is in nanoseconds on the monotonic
+    /// clock.
     private func waitForChange(until deadline: Int64?) -> Bool {
         guard let deadline else {
             unsafe pthread_cond_wait(condition, mutex)

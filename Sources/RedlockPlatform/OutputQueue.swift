@@ -1,17 +1,16 @@
-/// A queue of text for a descriptor that may block forever, such as a pipe that nobody reads or a terminal after
-/// Ctrl-S.
+/// Buffers output for a descriptor that may block forever, such as a pipe that nobody reads or a terminal after Ctrl-S.
 ///
-/// The queue's own thread writes the text, so that the thread that adds a line never waits. Lines that do not fit are
+/// The queue's own thread writes the text, so that the thread that adds a line never blocks. Lines that do not fit are
 /// dropped. When the queue has capacity again, the number of dropped lines is printed.
 package final class OutputQueue: Sendable {
-    /// The largest number of bytes that may wait to be written.
+    /// The maximum number of buffered bytes.
     package static let limitBytes = 262_144
 
     private struct State {
         var waiting: [UInt8] = []
         /// The number of lines dropped since the last accepted one.
         var dropped = 0
-        /// The number of bytes that the writer has taken and not yet written.
+        /// The number of bytes that the writer thread has removed from `waiting` and is still writing.
         var beingWritten = 0
         var problem: WriteProblem?
     }
@@ -20,22 +19,22 @@ package final class OutputQueue: Sendable {
     private let state = Monitor(State())
     private let droppedLine: @Sendable (Int) -> String
 
-    /// Starts the thread of the queue.
+    /// Creates the queue and starts its writer thread.
     ///
-    /// - Parameter droppedLine: Returns the line that says how many lines were dropped.
-    /// - Throws: ``ThreadError`` if the system refuses a thread.
+    /// - Parameter droppedLine: Returns the message that reports the given number of dropped lines.
+    /// - Throws: ``ThreadError`` if the thread cannot be created.
     package init(to descriptor: Int32, droppedLine: @escaping @Sendable (Int) -> String) throws(ThreadError) {
         self.descriptor = descriptor
         self.droppedLine = droppedLine
         try startThread("redlock-output") { [self] in writeForever() }
     }
 
-    /// The problem of the first write that had one.
+    /// The first write error; nil if no write has failed.
     var problem: WriteProblem? { state.update { $0.problem } }
 
-    /// Adds text that ends with a line break.
+    /// Appends text to the queue. The text must end with a line break.
     ///
-    /// - Parameter isLast: Whether nothing follows. The last text is accepted even if the queue is full.
+    /// - Parameter isLast: Whether this is the final output, which is accepted even if the queue is full.
     package func add(_ text: String, isLast: Bool = false) {
         state.update { state in
             let bytes = text.utf8
@@ -48,9 +47,9 @@ package final class OutputQueue: Sendable {
         }
     }
 
-    /// Waits until everything is written.
+    /// Blocks until all buffered text is written.
     ///
-    /// - Parameter limit: The longest time to wait, in nanoseconds.
+    /// - Parameter limit: The timeout, in nanoseconds.
     package func flush(atMost limit: Int64) {
         state.update { reportDropped(&$0) }
         _ = state.wait(atMost: limit) { $0.waiting.isEmpty && $0.beingWritten == 0 ? () : nil }
@@ -80,13 +79,13 @@ package final class OutputQueue: Sendable {
 }
 
 package enum WriteProblem: Hashable, Sendable {
-    /// The reader has left.
+    /// The reader has closed its end of the pipe or socket.
     case unread
-    /// The rest was not written because of this `errno`, such as a full disk.
+    /// The write failed with this `errno`, for example because the disk is full. The remaining bytes were not written.
     case failed(Int32)
 }
 
-/// Writes all bytes, however long that takes.
+/// Writes all bytes, blocking for as long as necessary. Returns nil on success.
 package func writeBlocking(_ bytes: [UInt8], to descriptor: Int32) -> WriteProblem? {
     var rest = bytes[...]
     while !rest.isEmpty {
@@ -98,10 +97,11 @@ package func writeBlocking(_ bytes: [UInt8], to descriptor: Int32) -> WriteProbl
         switch errno {
         case EINTR: continue
         case EAGAIN:
-            // Another process that shares the descriptor made it non-blocking.
+            // Another process that shares the descriptor has made it non-blocking. Wait until the descriptor is
+            // writable.
             var entry = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
             _ = unsafe poll(&entry, 1, -1)
-        // A socket is reset if its reader leaves bytes unread.
+        // A socket fails with ECONNRESET instead of EPIPE if the reader closed it with unread bytes.
         case EPIPE, ECONNRESET: return .unread
         case let number: return .failed(number)
         }

@@ -1,19 +1,19 @@
 #if canImport(Glibc) && !PORTABLE
 public import CRedlockLinux
 
-/// Waits for sockets, a timer and a wake-up, by epoll. Poller+Poll.swift has the same members.
+/// Waits for sockets, a timer and a wake-up event, using epoll. Poller+Poll.swift is the portable version.
 ///
-/// Any thread may change it while one thread waits. An event is reported until its cause is gone. The owner must
-/// destroy it.
+/// Any thread may modify the poller while one thread waits. Events are level-triggered. The owner must call
+/// `destroy()`.
 public struct Poller {
-    /// A socket that is ready, the timer, or the wake-up.
+    /// An event from a ready socket, from the timer, or from a wake-up.
     public typealias Event = epoll_event
 
     @usableFromInline let epoll = epoll_create1(Int32(EPOLL_CLOEXEC))
     @usableFromInline let timer = timerfd_create(continuousClockID, Int32(TFD_CLOEXEC | TFD_NONBLOCK))
     @usableFromInline let wakeUpEvent = eventfd(0, Int32(EFD_CLOEXEC | EFD_NONBLOCK))
 
-    /// Returns nil if the system refuses, with the reason in `errno`.
+    /// Creates a poller. Returns nil on failure, with the reason in `errno`.
     package init?() {
         guard epoll >= 0, timer >= 0, wakeUpEvent >= 0, add(wakeUpEvent, as: Self.wakeUp, writes: false),
             add(timer, as: Self.timerExpiry, writes: false)
@@ -29,9 +29,10 @@ public struct Poller {
         for descriptor in [epoll, timer, wakeUpEvent] where descriptor >= 0 { _ = close(descriptor) }
     }
 
-    /// Reports a socket by this number when it can be read, and with `writes` also when it can be written.
+    /// Registers a socket. An event with `number` is reported when the socket is readable and, if `writes` is true,
+    /// also when it is writable.
     ///
-    /// - Returns: False if the system refuses, with the reason in `errno`. The same applies to the next two functions.
+    /// - Returns: False on failure, with the reason in `errno`. `change` and `remove` report failure in the same way.
     package func add(_ descriptor: Int32, as number: UInt64, writes: Bool) -> Bool {
         control(EPOLL_CTL_ADD, descriptor: descriptor, number: number, writes: writes)
     }
@@ -51,40 +52,42 @@ public struct Poller {
         return unsafe epoll_ctl(epoll, operation, descriptor, &event) == 0
     }
 
-    /// Fills the buffer with events, and returns their count. A wait that blocks may also end without an event.
+    /// Fills the buffer with events, and returns their count. Even a blocking wait may return no events.
     @inlinable
     public func wait(_ buffer: UnsafeMutableBufferPointer<Event>, blocks: Bool) -> Int {
         max(0, Int(unsafe epoll_wait(epoll, buffer.baseAddress!, Int32(buffer.count), blocks ? -1 : 0)))
     }
 
-    /// Reports ``wakeUp`` until ``takeWakeUp()``.
+    /// Wakes the waiting thread. The ``wakeUp`` event is reported until ``takeWakeUp()`` is called.
     @inlinable
     public func wake() { _ = eventfd_write(wakeUpEvent, 1) }
 
-    /// Takes all wake-ups so far.
+    /// Clears all pending wake-ups.
     @inlinable
     public func takeWakeUp() {
         var count: eventfd_t = 0
         _ = unsafe eventfd_read(wakeUpEvent, &count)
     }
 
-    /// Reports ``timerExpiry`` from this time on, in nanoseconds of ``continuousClockID``. It replaces the last time.
+    /// Sets the timer to expire at `time`, in nanoseconds of ``continuousClockID``, replacing the previous setting.
+    /// Once the timer has expired, the ``timerExpiry`` event is reported.
     @inlinable
     public func setTimer(at time: Int64) {
-        // Zero would switch the timer off.
+        // Use at least 1 ns, because zero would disarm the timer.
         var value = itimerspec(it_interval: timespec(), it_value: timespec(nanoseconds: max(1, time)))
         let status = unsafe timerfd_settime(timer, Int32(TFD_TIMER_ABSTIME), &value, nil)
         precondition(status == 0, "timerfd_settime: error \(errno)")
     }
 
-    /// Takes the expiry. A timer that has not expired stays set.
+    /// Clears the timer's expiry event. A timer that has not expired stays set.
     @inlinable
     public func takeTimerExpiry() {
         var count: UInt64 = 0
         _ = unsafe read(timer, &count, MemoryLayout<UInt64>.size)
     }
 
-    /// The number of an event, and whether its socket can be written. A socket that has failed or hung up can.
+    /// Returns an event's number, and whether its socket is writable. A socket that has failed or hung up is reported
+    /// as writable.
     @inlinable
     public static func meaning(of event: Event) -> (number: UInt64, isWritable: Bool) {
         unsafe (event.data.u64, event.events & ~EPOLLIN.rawValue != 0)
@@ -93,11 +96,11 @@ public struct Poller {
 #endif
 
 extension Poller {
-    /// The number of the wake-up's event.
+    /// The number that identifies the wake-up event.
     @inlinable
     public static var wakeUp: UInt64 { 0 }
 
-    /// The number of the timer's event. The numbers of sockets must be higher.
+    /// The number that identifies the timer event. Sockets must be registered with higher numbers.
     @inlinable
     public static var timerExpiry: UInt64 { 1 }
 }

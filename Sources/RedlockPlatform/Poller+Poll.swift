@@ -1,9 +1,10 @@
 #if !canImport(Glibc) || PORTABLE
-/// Waits for sockets, a timer and a wake-up, by `poll` and a pipe. Poller+Epoll.swift describes the members.
+/// Waits for sockets, a timer and a wake-up event, using `poll` and a pipe. Poller+Epoll.swift documents the members.
 ///
-/// `poll` gets a copy of the sockets and of the time. So a change wakes the thread that waits.
+/// `poll` works on a copy of the socket list and the deadline. So each change wakes the waiting thread, which then
+/// polls again.
 public struct Poller {
-    /// It is marked as unsafe like `epoll_event`, so that callers are the same for both.
+    /// An event. Marked `@unsafe` like `epoll_event`, so that the same calling code compiles with both pollers.
     @unsafe package struct Event {
         fileprivate let number: UInt64
         fileprivate var isWritable = false
@@ -12,13 +13,15 @@ public struct Poller {
     private struct State {
         var sockets: [(request: pollfd, number: UInt64)] = []
         var deadline: Int64?
-        /// Whether a thread waits with a copy of this state.
+        /// Whether a thread is blocked in `poll` with a copy of this state.
         var isAwaited = false
-        /// Where the search for ready sockets begins, so that a full buffer does not leave out the same ones each time.
+        /// The index at which the next scan for ready sockets starts. Rotates, so that no socket starves when the event
+        /// buffer is full.
         var first = 0
     }
 
-    /// The longest wait while the timer is set, because `poll` may not count the time that the machine is suspended.
+    /// The longest single `poll` wait while the timer is set. The timeout of `poll` may not advance while the machine
+    /// is suspended, so one long wait could make the timer fire far too late.
     private static let longestWaitMilliseconds: Int64 = 1_000
 
     private let state = Locked(State())
@@ -82,7 +85,7 @@ public struct Poller {
     }
 
     package func wake() {
-        // If the pipe is full, it has a wake-up already.
+        // Ignore a failed write: if the pipe is full, a wake-up is already pending.
         var byte: UInt8 = 0
         _ = unsafe write(writeEnd, &byte, 1)
     }
@@ -120,7 +123,8 @@ public struct Poller {
     private static func milliseconds(until deadline: Int64?) -> Int32 {
         guard let deadline else { return -1 }
         let now = readClock(continuousClockID)
-        // Round up, or the loop would spin for the last part of a millisecond.
+        // Round up to whole milliseconds. Otherwise a remainder below 1 ms would become a zero timeout, and cause a
+        // busy loop.
         return deadline <= now ? 0 : Int32(min((deadline - now - 1) / 1_000_000 + 1, longestWaitMilliseconds))
     }
 }

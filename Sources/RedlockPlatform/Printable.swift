@@ -1,12 +1,12 @@
 extension StringProtocol {
-    /// The text with every scalar escaped that could move a cursor, end a line or reorder the text around it.
+    /// The text made safe for display, by escaping every scalar that could move the cursor, end a line or reorder text.
     ///
-    /// The escapes are those of Swift's literals: `\n`, `\r`, `\t`, and `\u{1b}` with lower-case hexadecimal digits
-    /// for all other control characters (C0, DEL, C1), line and paragraph separators, bidi controls and
-    /// noncharacters. Everything else is unchanged, including backslashes. So the text is for display only: it cannot
-    /// always be converted back.
+    /// The escapes are those of Swift's literals: `\n`, `\r`, `\t`, and `\u{1b}` with lower-case hexadecimal digits for
+    /// all other control characters (C0, DEL, C1), line and paragraph separators, bidi controls and noncharacters.
+    /// Everything else is unchanged, including backslashes. So the text is for display only: it cannot always be
+    /// converted back.
     package var printable: String {
-        // Nearly all texts are plain ASCII, and need no lookup of Unicode properties.
+        // Fast path: nearly all text is plain ASCII, which needs no lookup of Unicode properties.
         if utf8.allSatisfy({ (0x20...0x7e).contains($0) }) || unicodeScalars.allSatisfy(\.isPrintable) {
             return String(self)
         }
@@ -23,15 +23,17 @@ extension StringProtocol {
         return text
     }
 
-    /// The ``printable`` text, cut after this many scalars. A count of characters would be no limit: each can have any length.
+    /// Returns the ``printable`` text, truncated to `limit` Unicode scalars. The limit is in scalars because a single
+    /// `Character` can be arbitrarily long.
     package func excerpt(_ limit: Int = 300) -> String {
         let head = String(String.UnicodeScalarView(unicodeScalars.prefix(limit)))
         return head.printable + (head.utf8.count < utf8.count ? "…" : "")
     }
 
-    /// The word as an error shows it: on one line, and without credentials. Any word may be a URL with a password.
+    /// The text for use in an error message: on one line, and with anything that may be a credential replaced by `…`.
+    /// Any argument may be a URL with a password.
     package var withoutCredentials: String {
-        // Credentials follow a scheme or an equals sign, or stand before an @.
+        // Credentials can appear after `://` or `=`, or before an `@`.
         let bytes = Array(utf8)
         let end = ["://", "="].compactMap { bytes.firstRange(of: $0.utf8)?.upperBound }.min() ?? bytes.count
         let head = String(decoding: bytes[..<end], as: UTF8.self)
@@ -42,7 +44,8 @@ extension StringProtocol {
 }
 
 extension Unicode.Scalar {
-    /// False for a scalar that could move a cursor, end a line or reorder the text beside it.
+    /// Whether the scalar is safe to display. False if it could move the cursor, end a line or reorder the adjacent
+    /// text.
     package var isPrintable: Bool {
         if (0x20...0x7e).contains(value) { return true }
         switch properties.generalCategory {
@@ -53,7 +56,7 @@ extension Unicode.Scalar {
 }
 
 extension [String] {
-    /// `a`, `a or b`, `a, b or c`.
+    /// The strings joined as English alternatives: `a`, `a or b`, `a, b or c`.
     package var alternatives: String {
         count < 2 ? joined() : dropLast().joined(separator: ", ") + " or " + last!
     }

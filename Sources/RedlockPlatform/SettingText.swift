@@ -1,4 +1,4 @@
-/// A mistake in a setting, with the form that would work.
+/// An invalid setting. The message describes the valid form.
 package struct SettingError: Error, CustomStringConvertible {
     package let description: String
 
@@ -7,10 +7,10 @@ package struct SettingError: Error, CustomStringConvertible {
     }
 }
 
-/// The value of an option or of a variable, as the user wrote it.
+/// The value of a command line option or an environment variable, as the user wrote it.
 package struct SettingText: Sendable {
     package let bytes: [UInt8]
-    /// For messages: the option or the variable.
+    /// The name of the option or the variable, for error messages.
     package let source: String
 
     package init(_ bytes: [UInt8], source: String) {
@@ -29,7 +29,8 @@ package struct SettingText: Sendable {
         return number
     }
 
-    /// A number of seconds, or a number with a unit: `500ms`, `10s`, `1.5m`, `2h`. At most about thirty years.
+    /// Parses the text as a duration: a number of seconds, or a number with a unit (`500ms`, `10s`, `1.5m`, `2h`). The
+    /// maximum is about 30 years.
     package func time(in range: ClosedRange<Duration>?) throws(SettingError) -> Duration {
         guard let time = Duration(argument: text) else {
             throw SettingError(

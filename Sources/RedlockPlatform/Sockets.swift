@@ -3,7 +3,8 @@ package enum SocketKind {
     case stream
     case datagram
 
-    /// `SOCK_STREAM` or `SOCK_DGRAM`. Only Glibc declares them as an enumeration.
+    /// `SOCK_STREAM` or `SOCK_DGRAM` as an integer. Glibc declares these constants as an enum, unlike other C
+    /// libraries.
     package var number: Int32 {
         #if canImport(Glibc)
         Int32((self == .stream ? SOCK_STREAM : SOCK_DGRAM).rawValue)
@@ -44,22 +45,24 @@ private func finishSocket(_ descriptor: Int32, blocks: Bool) {
     #endif
 }
 
-/// Closes a new descriptor on exec. A program that another thread has started since it was made inherits it.
+/// Sets close-on-exec, and optionally non-blocking mode, on a new descriptor. This is not atomic: a child that another
+/// thread starts before this call still inherits the descriptor.
 func setFlags(of descriptor: Int32, blocks: Bool) {
     _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
     if !blocks { _ = fcntl(descriptor, F_SETFL, O_NONBLOCK) }
 }
 #endif
 
-/// TCP keepalive. The system's default of two hours is longer than a NAT or a load balancer remembers an idle connection.
+/// TCP keepalive settings. They replace the system default of two hours, because a NAT or a load balancer would drop an
+/// idle connection sooner than that.
 package enum KeepAlive {
-    /// The seconds of silence before the first probe, and between two probes.
+    /// The idle time before the first keepalive probe, in seconds. ``intervalSeconds`` is the time between probes.
     package static let idleSeconds: Int32 = 15
     package static let intervalSeconds: Int32 = 5
-    /// How many probes may go unanswered before the connection ends.
+    /// The number of unanswered keepalive probes after which the connection is dropped.
     package static let probes: Int32 = 3
 
-    /// Has no effect on a socket that is not for TCP.
+    /// Enables keepalive on a socket. Has no effect on a non-TCP socket.
     package static func enable(on descriptor: Int32) {
         func set(_ option: Int32, to value: Int32, level: Int32 = Int32(IPPROTO_TCP)) {
             var value = value

@@ -16,7 +16,7 @@ public struct ThreadID: Equatable, Sendable {
     @inlinable
     init(bits: UInt) { self.bits = bits }
 
-    /// Whether both are the same thread.
+    /// Whether both IDs identify the same thread.
     @inlinable
     public static func == (left: ThreadID, right: ThreadID) -> Bool { left.bits == right.bits }
 

@@ -1,18 +1,17 @@
-/// The system refused a thread, usually because of too many processes for this user or container.
+/// A thread could not be created, usually because the user or the container has reached its process limit.
 package struct ThreadError: Error, Hashable, CustomStringConvertible {
-    /// The `errno`.
+    /// The `errno` value.
     package let number: Int32
 
     package var description: String { "cannot create a thread: \(describeError(number))" }
 }
 
-/// Runs `body` on a thread of its own. The thread blocks all signals, because the host handles its signals on its own
+/// Runs `body` on a new thread. The thread blocks all signals, because the host application handles signals on its own
 /// threads.
 ///
-/// It does not use a Dispatch queue: if the system refuses a thread, Dispatch retries without end on the calling
-/// thread.
+/// Does not use a Dispatch queue: if a thread cannot be created, Dispatch retries forever on the calling thread.
 ///
-/// - Parameter name: For debuggers and `ps`, at most 15 bytes.
+/// - Parameter name: The thread's name for debuggers and `ps`, at most 15 bytes.
 package func startThread(_ name: String = "redlock", _ body: @escaping @Sendable () -> Void) throws(ThreadError) {
     final class Body: Sendable {
         let run: @Sendable () -> Void
@@ -36,7 +35,8 @@ package func startThread(_ name: String = "redlock", _ body: @escaping @Sendable
     let status = unsafe pthread_create(
         &thread, nil,
         { context in
-            // Not all systems declare it as optional.
+            // `context` is an optional on some systems but not on others. Convert it, so that `context!` compiles
+            // everywhere.
             let context: UnsafeMutableRawPointer? = unsafe context
             unsafe Unmanaged<Body>.fromOpaque(context!).takeRetainedValue().run()
             return nil
@@ -54,7 +54,7 @@ package func startThread(_ name: String = "redlock", _ body: @escaping @Sendable
 
 private func nameThisThread(_ name: String) {
     #if canImport(Glibc)
-    // The Glibc module lacks the function.
+    // Look up `pthread_setname_np` at run time, because Swift's Glibc module does not declare it.
     typealias SetName = @convention(c) (pthread_t, UnsafePointer<CChar>) -> Int32
     if let symbol = unsafe dlsym(nil, "pthread_setname_np") {
         _ = unsafe unsafeBitCast(symbol, to: SetName.self)(pthread_self(), name)

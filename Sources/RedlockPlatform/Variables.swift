@@ -1,22 +1,25 @@
-/// The settings that the command and the library share: the variables of the environment, and then those of a file with `NAME=value` lines.
+/// The settings that the command and the library share. Each is read from the environment, or else from a configuration
+/// file with `NAME=value` lines.
 ///
 /// systemd (`EnvironmentFile`) and Docker (`--env-file`) read the same format.
 package struct Variables {
-    /// The file unless another is named.
+    /// The default path of the configuration file.
     package static let usualFile = "/etc/redlock.conf"
-    /// The variable that names another file.
+    /// The environment variable that overrides the path of the configuration file.
     package static let fileVariable = "REDLOCK_CONFIG"
     private static let limitBytes = 65_536
 
-    /// The path of the file, for messages.
+    /// The path of the configuration file, for error messages.
     package let fileName: String
     private let environment: (String) -> [UInt8]?
     private var file: [String: [UInt8]] = [:]
     private var isFilePublic = false
 
     /// - Parameters:
-    ///   - path: The file, if an option names it. Only the usual file may be missing.
-    ///   - known: All variables. Any other in the file is a mistake, and must not go unnoticed.
+    ///   - path: The configuration file, if an option specifies one. A specified file must exist; the default file is
+    ///     optional.
+    ///   - known: The names of all valid variables. Any other name in the file is an error, so that mistakes are
+    ///     noticed.
     package init(
         file path: String? = nil, known: Set<String>, environment: @escaping (String) -> [UInt8]? = Self.ofProcess
     ) throws(SettingError) {
@@ -58,7 +61,8 @@ package struct Variables {
         guard parts.count == 2, parts[0].allSatisfy({ (0x41...0x5a).contains($0) || $0 == UInt8(ascii: "_") }) else {
             throw SettingError("\(position) must have the form NAME=value, as in REDLOCK_NODES=redis://a,redis://b")
         }
-        // Read as a part of the value, a comment would silently change the key prefix.
+        // Reject a comment after the value. Otherwise the comment would become part of the value, and could silently
+        // change a setting such as the key prefix.
         guard parts[1].firstRange(of: " #".utf8) == nil else {
             throw SettingError("\(position) has a comment after its value; move the comment to its own line")
         }
@@ -70,12 +74,12 @@ package struct Variables {
         file[String(decoding: parts[0], as: UTF8.self)] = Array(value)
     }
 
-    /// Nil if the variable is not set, or is empty.
+    /// The variable's value from the environment, or else from the file; nil if the variable is unset or empty.
     package subscript(name: String) -> SettingText? {
         (environment(name) ?? file[name]).flatMap { $0.isEmpty ? nil : SettingText($0, source: name) }
     }
 
-    /// The value in the file, if every user can read that.
+    /// Returns the variable's value in the configuration file if that file is world-readable; otherwise nil.
     package func publicValue(of name: String) -> String? {
         isFilePublic ? file[name].map { String(decoding: $0, as: UTF8.self) } : nil
     }

@@ -2,16 +2,16 @@ import Redlock
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// The work of `redlock acquire`. It either prints a ticket and succeeds, or leaves no lock.
+/// Implements `redlock acquire`, which either prints a ticket and succeeds, or fails and leaves no lock behind.
 @MainThread
 final class Acquisition {
-    /// How often a full pipe is polled.
+    /// The polling interval while standard output is a full pipe and cannot be written to.
     private static let interval = Duration.milliseconds(20)
 
     private let redlock: Redlock
     private let log: EventLog
     private var signal: ReceivedSignal?
-    /// Once the ticket is written, the program succeeds whatever signal comes.
+    /// Whether the ticket has been written. From then on, the program succeeds even if it receives a signal.
     private var isWritten = false
 
     init(_ redlock: Redlock, log: EventLog) {
@@ -19,7 +19,7 @@ final class Acquisition {
         self.log = log
     }
 
-    /// Returns the exit code.
+    /// Acquires the lock, prints the ticket, and returns the exit code.
     func run(_ resource: Resource, ttl: Duration, wait: Duration) async throws -> Int32 {
         guard !ProcessStart.lacksOutput else { return fail("standard output is closed") }
         do {
@@ -29,7 +29,8 @@ final class Acquisition {
         }
     }
 
-    /// Runs work that waits for a lock. A signal cancels it, and ends the program once no key is left.
+    /// Runs `body`, which waits for a lock. If a signal arrives, cancels `body` and shuts the client down, so that no
+    /// key is left on the nodes. The program then terminates itself with the same signal.
     func untilSignal(_ body: @escaping @MainThread @Sendable () async throws -> Int32) async throws -> Int32 {
         let work = MainThread.start { try await body() }
         MainLoop.shared.handleSignals { signal in
@@ -62,13 +63,14 @@ final class Acquisition {
         return 0
     }
 
-    /// Writes the ticket while the lease is valid and no signal has come. Returns the reason if it is not written.
+    /// Writes the ticket to standard output, unless the lease expires or a signal arrives first. Returns nil on
+    /// success, or the reason for the failure.
     private func write(_ lease: Lease) async -> String? {
         var rest = [UInt8]("\(LeaseTicket(lease))\n".utf8)[...]
         while !rest.isEmpty {
             MainLoop.shared.takePendingSignals()
             guard signal == nil, lease.isValid else { return "the lease is no longer valid" }
-            // A writable pipe takes a whole ticket, so the write does not block.
+            // Poll first, so that the write cannot block: a writable pipe has room for a whole ticket.
             var entry = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
             guard unsafe poll(&entry, 1, 0) == 1 else {
                 await MainThread.sleep(until: .now + Self.interval)

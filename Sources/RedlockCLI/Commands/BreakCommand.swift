@@ -58,7 +58,7 @@ enum BreakCommand {
                 return ExitCode.heldByAnother
             }
             let after = try await redlock.statuses(of: resource.all)
-            // Nodes may answer, and refuse the deletion.
+            // Check whether the lock is really gone, because a reachable node may have rejected the deletion.
             let isStillHeld = after.contains { $0.holders.has(ownerID) }
             if deleted > 0 || isStillHeld {
                 Console.say("deleted on \(deleted) of \(redlock.nodes.count) nodes. Now \(after.lines)")

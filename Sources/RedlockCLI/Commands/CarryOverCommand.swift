@@ -5,7 +5,8 @@ import RedlockCore
 import RedlockIO
 import RedlockJobs
 
-/// `redlock admin carry-over`: copies what outlives the recovery time from the old list of nodes to the new one.
+/// `redlock admin carry-over`: copies long-lived keys from the old node list to the new one. These keys are job
+/// records, minimum holds (`--at-least`), and locks whose remaining TTL is longer than a node's recovery time.
 enum CarryOverCommand {
     static let subcommand = Subcommand(
         "carry-over", operands: "[RESOURCE...]", summary: "copies job records and minimum holds to new nodes",
@@ -19,10 +20,11 @@ enum CarryOverCommand {
             """,
         run: { try await run($0) })
 
-    /// The most keys, and the longest search.
+    /// The maximum number of keys that the search returns. `searchTime` is the time limit of the search.
     private static let limit = 1_000_000
     private static let searchTime = Duration.seconds(600)
-    /// Keys that are copied in one step. A node that syncs each write must do them within the timeout.
+    /// The number of keys copied in one batch. A node that syncs each write to disk must finish a batch within the
+    /// timeout.
     private static let keysPerStep = 100
 
     @MainThread

@@ -25,7 +25,7 @@ struct DoctorArguments: Sendable {
     init(_ arguments: Arguments) throws(UsageError) {
         _ = try arguments.words(atMost: 0)
         let clients = try NodeOptions.configuration(arguments)
-        // A wrong node list is reported later, so that it hides no wrong option.
+        // Ignore an invalid node list here and report it later, so that errors in the other options are reported first.
         let stores = try? NodeOptions.addresses(arguments).map(\.store.capabilities)
         var expected = Expectations()
         expected.ttl = Nanoseconds(clients.ttl)
@@ -37,7 +37,7 @@ struct DoctorArguments: Sendable {
             + expected.policy.slowDialAllowance
         let prefix = arguments.bytes("key-prefix")
         expected.knowsPrefix = prefix != nil
-        // The key belongs to no client, so the trials change nothing.
+        // Run the doctor's test commands on a random key, so that they cannot affect any client's lock.
         let key = Resource(bytes: (prefix ?? []) + "redlock-doctor-\(UInt32.random(in: 0 ... .max))".utf8)
         expected.key = key.description
         self.expected = expected

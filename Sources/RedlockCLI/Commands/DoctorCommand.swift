@@ -1,7 +1,7 @@
 import RedlockAdmin
 import RedlockCommandSupport
 
-/// `redlock doctor`: reports the state of the nodes, the risks, and what to change.
+/// `redlock doctor`: reports the state of the nodes, the risks, and suggested fixes.
 enum DoctorCommand {
     static let subcommand = Subcommand(
         "doctor", summary: "checks the nodes for problems and suggests fixes",

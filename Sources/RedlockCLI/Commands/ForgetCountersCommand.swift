@@ -74,7 +74,7 @@ enum ForgetCountersCommand {
 }
 
 extension CounterRemoval {
-    /// Removes fencing counters from a node of another store than Redis. It blocks.
+    /// Removes fencing counters from a SQL or etcd node. Blocks the calling thread.
     fileprivate func runOnStore(at address: NodeAddress, progress: (Report) -> Void) -> Report {
         var report = Report()
         #if Etcd

@@ -34,7 +34,8 @@ enum InitCommand {
         return isComplete ? 0 : ExitCode.unavailable
     }
 
-    /// Returns false if the node needs a table, and has none.
+    /// Creates the lock table on a SQL node, or prints the SQL in a dry run. Returns false if the table could not be
+    /// created. Other nodes need no table.
     private static func makeTable(at address: NodeAddress, isDry: Bool) -> Bool {
         #if PostgreSQL || MySQL
         if let statements = SQLTable.statements(for: address) {
@@ -58,8 +59,10 @@ enum InitCommand {
         return true
     }
 
-    /// Gives each node a record without a quarantine. A node without a record beside one that has a record may have lost
-    /// its locks, so every node must answer, and none may have one.
+    /// Declares each node empty in its data-loss marker, so that the node grants locks without a quarantine.
+    ///
+    /// This is safe only for new nodes, so nothing is written if any node is unreachable or already has a marker. If
+    /// one node has been used, the others may be empty only because they have lost their locks.
     private static func declareEmpty(_ addresses: [NodeAddress], keySpaces: [KeySpace]) -> Bool {
         let nodes = addresses.compactMap { address in
             address.reportingFailure {
@@ -67,7 +70,8 @@ enum InitCommand {
             }
         }
         let isComplete = nodes.count == addresses.count
-        // On a SQL server, `init` may be part of a migration that runs again and again.
+        // Check whether the nodes are already initialized. On a SQL node, any data-loss marker is enough, because
+        // database migrations may run `init` repeatedly. Other nodes must have the marker that `init` writes.
         let arePrepared = nodes.allSatisfy { address, editors in
             editors.allSatisfy {
                 address.hasTable ? $0.serverInfo.marker != nil : $0.serverInfo.ownMarker?.cause == .declaredEmpty
@@ -96,7 +100,7 @@ enum InitCommand {
 }
 
 extension NodeAddress {
-    /// Does something with this node. Prints the error and returns nil if it fails.
+    /// Runs `body`. If it throws, prints the error with this node's address and returns nil.
     func reportingFailure<Value>(_ body: () throws -> Value) -> Value? {
         do {
             return try body()

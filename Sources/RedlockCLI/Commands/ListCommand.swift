@@ -16,7 +16,7 @@ enum ListCommand {
             """,
         run: { try await run($0) })
 
-    /// The most locks and job records that are listed.
+    /// The maximum number of locks and job records to list.
     private static let limit = 100_000
 
     @MainThread
@@ -39,7 +39,8 @@ enum ListCommand {
         }
     }
 
-    /// Without this line, a wrong prefix would look like an idle system.
+    /// Prints the prefix and the nodes that were searched. Without this message, a wrong prefix would look like an idle
+    /// system.
     private static func explainEmptyList(of client: ReadOnlyClient, under prefix: [UInt8]?) {
         let start = client.redlock.configuration.keyPrefixBytes + (prefix ?? [])
         let keys = start.isEmpty ? "" : " whose keys begin with '\(Resource(bytes: start))'"
@@ -47,7 +48,7 @@ enum ListCommand {
             "redlock list: no held locks and no jobs\(keys) on \(client.redlock.nodes.joined(separator: ", "))")
     }
 
-    /// Prints a line for each lock and job. Returns the number of lines, and the first problem with reading one, if any.
+    /// Prints a line for each lock and job. Returns the number of lines, and the first read error, if any.
     private static func show(_ keys: [[UInt8]], by redlock: Redlock, asJSON: Bool) async throws -> (Int, String?) {
         let jobNames = Set(keys.compactMap(RecordKey.lock))
         let names = Set(keys.map { RecordKey.lock(of: $0) ?? $0 }).sorted { $0.lexicographicallyPrecedes($1) }
@@ -56,7 +57,8 @@ enum ListCommand {
         var problems: [String] = []
         for start in stride(from: 0, to: names.count, by: Redlock.resourcesPerStatus) {
             let page = Array(names[start...].prefix(Redlock.resourcesPerStatus))
-            // All at once, so that a node which hangs delays the page only once.
+            // Read this page's job records concurrently. Otherwise an unresponsive node would cost one timeout per
+            // record.
             let jobs = page.map { name in
                 jobNames.contains(name.bytes) ? Task { try await redlock.jobStatus(of: name) } : nil
             }
@@ -74,7 +76,8 @@ enum ListCommand {
         return (count, problems.first)
     }
 
-    /// A job whose record cannot be read is listed with the reason, so the list is still complete.
+    /// Returns the output line for a resource; nil if there is no lock or job to show. A job whose record cannot be
+    /// read is listed with the error, so the list is still complete.
     private static func line(for status: LockStatus, job: Result<JobStatus?, any Error>, asJSON: Bool) -> String? {
         var text = status.state == .held && status.owner?.isForeign == false ? status.description : nil
         var object = status.json
@@ -95,7 +98,8 @@ enum ListCommand {
 }
 
 extension LockStatus {
-    /// A value that is too long to be read is no lock.
+    /// Whether the lock's state could not be determined. False if the cause is a value that is too long, because such a
+    /// key is not a lock at all.
     fileprivate var isUnreadable: Bool {
         state == .unclear && !nodes.contains(where: \.isValueTooLong)
     }

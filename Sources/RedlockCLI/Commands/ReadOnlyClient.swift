@@ -5,7 +5,7 @@ import RedlockCore
 import RedlockIO
 import RedlockRedis
 
-/// The client of subcommands that inspect locks and acquire none.
+/// The client for subcommands that inspect locks but never acquire one.
 struct ReadOnlyClient {
     static let options: [Option] =
         [
@@ -17,7 +17,7 @@ struct ReadOnlyClient {
 
     private static let timeoutLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(60)
 
-    /// The time for a search of all nodes, in multiples of `--node-timeout`.
+    /// The time limit for searching all nodes, as a multiple of `--node-timeout`.
     private static let timeoutsPerSearch = 10
 
     let redlock: Redlock
@@ -31,9 +31,9 @@ struct ReadOnlyClient {
         configuration.connectTimeout = timeout
         keySpaces = try NodeOptions.keySpaces(arguments)
         configuration.isReadOnly = true
-        // A key that it copies must not name it as the holder.
+        // Stay anonymous, so that keys copied by `carry-over` do not name this process as their holder.
         configuration.holder = .anonymous
-        // This client is granted no lease, so it needs neither clock checks nor a quarantine.
+        // This client never acquires a lock, so it needs neither clock checks nor a quarantine.
         configuration.watchesClocks = false
         configuration.quarantine = .off
         let list = try NodeOptions.list(arguments)
@@ -41,7 +41,8 @@ struct ReadOnlyClient {
         nodes = try NodeLists(list.urls, replacing: list.oldURLs, tls: configuration.tls.settings)
     }
 
-    /// Runs the body with a client, and then shuts the client down. An invalid name is a usage error.
+    /// Runs `body` with a new client, and then shuts the client down. An invalid resource name is thrown as a usage
+    /// error.
     static func using(_ arguments: Arguments, _ body: (ReadOnlyClient) async throws -> Int32) async throws -> Int32 {
         do {
             let readOnlyClient = try ReadOnlyClient(arguments)
@@ -53,7 +54,7 @@ struct ReadOnlyClient {
 
     var searchTime: Duration { redlock.configuration.nodeTimeout * Self.timeoutsPerSearch }
 
-    /// Finds the names of locks that begin with the prefix.
+    /// Searches the nodes for resource names that begin with `prefix`.
     func search(_ prefix: [UInt8], limit: Int, within time: Duration, for selection: KeySearch.Selection = .locks)
         async throws
         -> KeySearch.Report
@@ -65,9 +66,10 @@ struct ReadOnlyClient {
         return try await search.run(on: nodes.addresses)
     }
 
-    /// Whether a search of these nodes finds every lock that is held on one of the lists.
+    /// Whether a search of the nodes in `searched` finds every held lock. True if these nodes include a quorum of each
+    /// node list.
     ///
-    /// - Parameter lists: Nil for all lists.
+    /// - Parameter lists: The node lists to consider; nil for all of them.
     func findsAll(on searched: NodeSet, of lists: [NodeSet]? = nil) -> Bool {
         Quorum(nodes: nodes.addresses.count, lists: lists ?? nodes.lists).isMet(by: searched)
     }

@@ -41,20 +41,23 @@ enum StatusCommand {
             let view = try await view(of: named, by: readOnlyClient.redlock)
             guard let maximumAge else { return print(view, asJSON: asJSON) }
             let code = checkSuccesses(in: view, within: maximumAge)
-            // cron mails any output, so an alert is silent while all is well.
+            // cron mails any output, so print the status only if the check fails, `--json` is given, or the output is a
+            // terminal.
             if code != 0 || asJSON || Console.outputIsScreen { _ = print(view, asJSON: asJSON) }
             return code
         }
     }
 
-    /// The state of the locks at one time.
+    /// A snapshot of the locks to print.
     private struct View {
         var statuses: [LockStatus]
-        /// For the names whose record was read. The value is nil for a name without a job record.
+        /// The job status of each resource whose job record was looked up. The value is nil if the resource has no job
+        /// record.
         var jobs: [Resource: JobStatus?] = [:]
-        /// Lines about what could not be searched or shown.
+        /// Messages about nodes that could not be searched and results that could not be shown.
         var remarks: [String] = []
-        /// False if too few nodes were searched, or if the list is cut and shows no held lock.
+        /// Whether the result is conclusive. False if too few nodes were searched, or if the list is truncated and
+        /// shows no held lock.
         var isCertain = true
 
         var text: String {
@@ -65,7 +68,8 @@ enum StatusCommand {
             return (statuses.compactMap(runs) + [statuses.text]).joined(separator: "\n\n")
         }
 
-        /// The lines about a job's runs. "Never ran" is shown only for a single resource that is free.
+        /// Describes the runs of the resource's job. If there is no job record, returns nil. The exception is a free
+        /// lock that is shown alone: then the text reports the missing record.
         private func runs(of status: LockStatus) -> String? {
             guard let job = jobs[status.resource], job != nil || status.state == .free && statuses.count == 1 else {
                 return nil
@@ -85,7 +89,7 @@ enum StatusCommand {
         let found = try await readOnlyClient.search(
             prefix, limit: limit, within: readOnlyClient.searchTime)
         let statuses = try await readOnlyClient.redlock.statuses(of: found.names.map { Resource(bytes: $0) })
-        // A lock may have ended since it was found.
+        // Omit locks that were released or expired after the search found them.
         var view = View(
             statuses: statuses.filter { $0.state != .free },
             remarks: found.failures,
@@ -113,7 +117,8 @@ enum StatusCommand {
         var code: Int32 = 0
         for name in view.statuses.map(\.resource) {
             guard let job = view.jobs[name] else { return ExitCode.unavailable }
-            // A success that is dated far in the future comes from a wrong clock, and must not silence the alert.
+            // Ignore a success dated far in the future: that date comes from a wrong clock, and must not suppress the
+            // alert.
             if let success = job?.lastSuccess, (.zero - age...age).contains(success.age) { continue }
             Console.complain("redlock status: '\(name)' has not succeeded in the last \(age.argument)")
             code = ExitCode.warnings

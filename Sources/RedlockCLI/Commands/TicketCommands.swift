@@ -3,14 +3,15 @@ import RedlockCommandSupport
 import RedlockCore
 import RedlockPlatform
 
-/// `redlock acquire`, `redlock extend` and `redlock release`: a lock for scripts whose steps are different processes. The lease
-/// passes from one to the next as a ticket.
+/// `redlock acquire`, `redlock extend` and `redlock release`: locking for scripts whose steps are separate processes.
+/// The steps pass the lease to each other as a string, the ticket.
 enum TicketCommands {
     static let acquire = Subcommand(
         "acquire", operands: "RESOURCE", summary: "acquires a lock for later steps, and prints its ticket",
         options: [
             Option("fencing", help: "add a fencing token to the ticket (`cut -d. -f4`)"),
-            // REDLOCK_TTL is chosen for locks that are renewed. It would end a ticket in the middle of its step.
+            // This option ignores REDLOCK_TTL, which is meant for locks that are renewed automatically. A ticket's lock
+            // is not renewed, so with that TTL it would expire in the middle of a script's step.
             Option("ttl", value: .text("TIME"), help: "how long the lock lasts (1h)"),
         ] + options(["wait", "nonblock", "conflict-exit-code"]),
         notes: """
@@ -41,16 +42,18 @@ enum TicketCommands {
             """,
         run: { try await release($0) })
 
-    /// Nothing renews a ticket, so its TTL has to cover a whole step of a deploy.
+    /// The default TTL of a ticket. Tickets are not renewed automatically, so the TTL must cover a whole deployment
+    /// step.
     private static let defaultTTL = Duration.seconds(3_600)
-    /// `extend` and `release` dial only once, so that dial must outlast the stalls that other requests get through.
+    /// The default connect timeout of `extend` and `release`. These subcommands do not retry a failed connection, so
+    /// the timeout must be long enough for a server that is briefly unresponsive.
     private static let connectTimeout = Duration.seconds(5)
     private static let ticketNote = """
         TICKET is the output of `redlock acquire`, or - to read it from standard input.
         For this subcommand, --connect-timeout defaults to \(connectTimeout.argument).
         """
 
-    /// The named options of `redlock run`, and the options that all clients have.
+    /// Returns the options of `redlock run` that are named in `others`, followed by the options common to all clients.
     static func options(_ others: [String]) -> [Option] {
         RunOptions.options.filter { others.contains($0.name) }.under("") + [ClientOptions.holder]
             + ClientOptions.options
@@ -94,7 +97,8 @@ enum TicketCommands {
         }
     }
 
-    /// Runs the body with a client for the ticket, and prints where the arguments differ from those that it was made with.
+    /// Parses the ticket and runs `body` with a client for it. Warns if the key prefix or the node list differs from
+    /// the one that the ticket was issued with.
     @MainThread
     private static func withTicket(
         _ arguments: Arguments, _ body: (Redlock, LeaseTicket) async throws -> Void
@@ -103,12 +107,13 @@ enum TicketCommands {
             throw UsageError("expected one ticket from `redlock acquire`, or - for standard input")
         }
         let text = word == [UInt8(ascii: "-")] ? await StandardLine.read() : String(decoding: word, as: UTF8.self)
-        // The message does not repeat it: whoever has a ticket can end the lock.
+        // The error message omits the input, because anyone who has a ticket can release the lock.
         guard let ticket = LeaseTicket(text) else {
             throw UsageError("invalid ticket; expected the output of `redlock acquire`")
         }
         var configuration = try ClientOptions.configuration(arguments)
-        // No attempt outlasts the shortest quarantine, which a slow dial would. A ticket sets no key, so a longer one costs nothing.
+        // Raise the shortest quarantine to give slow connections more time, because this setting also limits how long
+        // an attempt may take. A longer quarantine delays only new locks, so it does not delay `extend` or `release`.
         configuration.automaticQuarantine.shortest = configuration.automaticQuarantine.job
         if !arguments.has("connect-timeout") { configuration.connectTimeout = connectTimeout }
         let prefix = ticket.keyPrefix
@@ -126,7 +131,11 @@ enum TicketCommands {
         }
     }
 
-    /// - Parameter conflict: The exit code if the lock is held; nil for a subcommand that does not wait for one.
+    /// Runs `body` with a new client, and then shuts the client down. Prints a `RedlockError` and converts it to an
+    /// exit code.
+    ///
+    /// - Parameter conflict: The exit code if another client holds the lock; nil for a subcommand that does not wait
+    ///   for a lock.
     @MainThread
     static func using(
         _ arguments: Arguments, configuration: Redlock.Configuration, conflict: Int32? = nil,
@@ -151,9 +160,10 @@ enum TicketCommands {
     }
 }
 
-/// Standard input, read by line. Not by `readLine`, which would keep `exit` waiting.
+/// Reads lines from standard input. Avoids `readLine`, because a pending call to it would block `exit`.
 enum StandardLine {
-    /// The next line, without its line break. Another thread reads it, so that signals end the program meanwhile.
+    /// Returns the next line, without the newline. The read runs on another thread, so that signals can still terminate
+    /// the program.
     static func read() async -> String { await Task.detached { readLineBlocking() }.value }
 
     private static func readLineBlocking() -> String {

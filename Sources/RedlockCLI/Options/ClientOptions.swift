@@ -3,7 +3,7 @@ import RedlockCommandSupport
 import RedlockCore
 import RedlockPlatform
 
-/// The options of all subcommands that hold locks, and the settings that they mean.
+/// The options of all subcommands that hold locks, and their conversion to a client configuration.
 enum ClientOptions {
     static let quarantine = Option(
         "quarantine", value: .text("TIME|off"), help: "wait after a node loses data (36-66s; 3s if the node looks new)"
@@ -21,7 +21,7 @@ enum ClientOptions {
                 "REDLOCK_CONNECT_TIMEOUT"),
         ].under(NodeOptions.heading)
     static let holder = Option("holder", value: .text("TEXT"), help: "label added to the holder's host and pid")
-    /// Thirty years.
+    /// The duration that stands for "forever": thirty years.
     static let forever = Duration.seconds(262_800 * 3_600)
 
     static func configuration(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration {
@@ -32,7 +32,8 @@ enum ClientOptions {
         return configuration
     }
 
-    /// How long to wait for a lock. The default outlasts a dead holder with this TTL or the default one.
+    /// Returns the maximum time to wait for a lock. The default is 5 s more than `ttl` or the default TTL, whichever is
+    /// longer. That gives the lock of a crashed holder time to expire.
     static func wait(_ arguments: Arguments, ttl: Duration) throws(UsageError) -> Duration {
         guard !arguments.has("nonblock") || !arguments.has("wait") else {
             throw UsageError("--nonblock cannot be combined with --wait; --nonblock is the same as --wait 0s")

@@ -4,11 +4,11 @@ import RedlockIO
 import RedlockPlatform
 import RedlockRedis
 
-/// The nodes of a subcommand, from options or from the environment.
+/// Reads a subcommand's node list and connection settings from options or from the environment.
 enum NodeOptions {
     static let variable = "REDLOCK_NODES"
 
-    /// The settings that say where the locks are.
+    /// The options that specify the nodes and the keys under which locks are stored.
     static let options = [
         Option("config", value: .input("FILE"), help: "read the variables below from FILE (\(Variables.usualFile))")
             .orVariable(
@@ -29,7 +29,8 @@ enum NodeOptions {
     ].under(heading)
     static let heading = "Settings that all clients share"
 
-    /// The settings of a client, as far as the subcommand has options for them.
+    /// Builds a client configuration from the arguments. Settings for which the subcommand has no option keep their
+    /// defaults.
     static func configuration(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration {
         var configuration = Redlock.Configuration()
         configuration.logsWarnings = false
@@ -37,7 +38,7 @@ enum NodeOptions {
         return configuration
     }
 
-    /// The keys of each partition, by `--key-prefix` and `--partitions`.
+    /// Returns the key space of each partition, as set by `--key-prefix` and `--partitions`.
     static func keySpaces(_ arguments: Arguments) throws(UsageError) -> [KeySpace] {
         let configuration = try configuration(arguments)
         return Partition.all(configuration.partitions).map {
@@ -65,21 +66,21 @@ enum NodeOptions {
         }
     }
 
-    /// The nodes from the option `--node`, or else from its variable.
+    /// Returns the nodes from `--node`, or else from REDLOCK_NODES.
     private static func given(_ arguments: Arguments) throws(UsageError) -> Redlock.NodeList {
         let given = arguments.values("node")
         if arguments.source(of: "node") == variable { return try split(given[0]) }
-        // The error does not repeat the list, because it may contain passwords.
+        // The error message omits the list, because the URLs may contain passwords.
         guard !given.contains(where: isList) else {
             throw UsageError("--node takes one URL: repeat it for each node, or set REDLOCK_NODES to the whole list")
         }
         return Redlock.NodeList(given)
     }
 
-    /// Whether the text is a list. A comma may be part of a password or of a path, and it stands between the members of a
-    /// cluster. A line break is part of no URL.
+    /// Whether the text is a list of URLs rather than a single URL. A line break always indicates a list. A comma does
+    /// not, because a single URL can contain commas in its password, its path, or its list of cluster members.
     private static func isList(_ text: String) -> Bool {
-        // Split bytes, not characters: a carriage return with a newline is one character.
+        // Split bytes, not characters, because Swift treats CR LF as a single `Character`.
         if text.utf8.split(whereSeparator: { [0x09, 0x0a, 0x0d].contains($0) }).count > 1 { return true }
         if text.split(separator: "|").dropFirst().contains(where: { $0.contains("://") }) { return true }
         let parts = text.split(separator: ",", omittingEmptySubsequences: false)

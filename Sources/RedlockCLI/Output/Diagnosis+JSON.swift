@@ -4,10 +4,11 @@ import RedlockCore
 import RedlockIO
 import RedlockRedis
 
-// The diagnosis as JSON. Facts that a node does not report are left out.
+// The JSON output of `redlock doctor`. Values that a node does not report are omitted.
 
 extension Diagnosis {
-    /// Raise the version if the meaning of a member changes; new members do not change it.
+    /// The name of the JSON format. Increment `schemaVersion` if the meaning of a field changes, but not when a field
+    /// is added.
     private static let schema = "redlock-doctor"
     private static let schemaVersion = 1
 

@@ -5,7 +5,7 @@ import RedlockCore
 import RedlockIO
 import RedlockRedis
 
-// The diagnosis as text: a table, findings in sentences, and a line on the set.
+// The text output of `redlock doctor`: a table of the nodes, the findings, and a summary line.
 
 extension Diagnosis {
     var text: String {
@@ -29,7 +29,7 @@ extension Diagnosis {
         }.joined(separator: "\n")
     }
 
-    /// The TLS connections, if there are any.
+    /// A table of the TLS connections; empty if no node uses TLS.
     private var securityTable: [String] {
         let rows = reports.compactMap { report in
             report.server?.security.map { security in
@@ -45,7 +45,7 @@ extension Diagnosis {
         return [Columns.table(header: header, rows: rows)]
     }
 
-    /// Whether the node votes, or why it does not, in one or two words.
+    /// Returns the text of the "state" column: "votes", or a short reason why the node cannot vote.
     private func state(_ node: String) -> String {
         if votes(node) { return "votes" }
         guard let finding = findings.first(where: { $0.costsVote && $0.nodes.contains(node) }) else {
@@ -66,7 +66,7 @@ extension NodeReport {
             server.persistence.text, server.memory.text, server.clock?.text, server.permissionsText,
             server.loop.map { ($0.isRecent ? "" : "~") + $0.share.percent },
         ]
-        // Other stores are not asked for most of this.
+        // Most of these values are not queried on SQL and etcd nodes, so show "-" there instead of "unknown".
         return cells.map { $0 ?? (server.store == .redis ? "unknown" : "-") }
     }
 }
@@ -103,7 +103,7 @@ extension ServerReport.ClockOffset {
 }
 
 extension Finding.Code {
-    /// The code as shown in the table.
+    /// The short label for this finding in the table's "state" column.
     fileprivate var label: String {
         switch self {
         case .signIn: "auth failed"
@@ -129,7 +129,7 @@ extension Diagnosis {
         return ([title] + findings.map(text)).joined(separator: "\n")
     }
 
-    /// Merges findings that are the same for several nodes.
+    /// Merges identical findings for different nodes into one finding that lists all of those nodes.
     private func merged(_ findings: [Finding]) -> [Finding] {
         var merged: [Finding] = []
         for finding in findings {
@@ -154,7 +154,7 @@ extension Diagnosis {
 
     private static func indented(_ text: String, first: String) -> String {
         let margin = String(repeating: " ", count: first.count)
-        // Lines after the first are commands to copy, and must stay as they are.
+        // Wrap only the first line. The other lines are commands for the user to copy, and must stay unchanged.
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
         return first
             + (Page.wrapped(lines[0], columns: columns - first.count) + lines.dropFirst()).joined(

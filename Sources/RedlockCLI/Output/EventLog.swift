@@ -3,52 +3,54 @@ import RedlockAdmin
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// Events as lines on standard error, as text or as JSON.
+/// Prints events to standard error, one per line, as text or as JSON.
 struct EventLog: Sendable {
     enum Format: Sendable {
-        /// Only events that the user must know.
+        /// Prints only warnings and errors.
         case quiet
         case text
         case json
     }
 
-    /// How long a wait lasts before a line says, once, what the program waits for.
+    /// The delay before the one-time message that tells the user what the program is waiting for.
     static let noticeDelay = Duration.seconds(3)
 
     private struct Wait {
-        /// Counts the waits that have ended.
+        /// Incremented whenever a wait for the lock ends. The delayed "waiting" message checks this counter, and is not
+        /// printed if its wait has already ended.
         var generation = 0
-        /// The outer `redlock run` that holds the lock; nil after it was printed.
+        /// The outer `redlock run` that holds the same lock. Reset to nil once the deadlock warning has been printed.
         var parent: HeldLocks.Holder?
         var notice: WaitNotice
     }
 
     let format: Format
     private let wait: Locked<Wait>
-    /// Whether the last lock was lost. That its release has failed too is then no news.
+    /// Whether the most recent lock was lost. If so, a failure to release that lock is not worth a warning.
     private let isLost = Locked(false)
-    /// The lease of the last failed attempt that was printed.
+    /// The lease ID of the failed run attempt that was printed last. Used to avoid printing the same failure twice.
     private let lastFailure = Locked<String?>(nil)
     private let renewals = Locked(RenewalNotice())
 
-    /// - Parameter isEndless: Whether the program waits for the lock without a limit.
+    /// - Parameter isEndless: Whether the program waits for the lock indefinitely.
     init(format: Format, isEndless: Bool = false) {
         self.format = format
         wait = Locked(Wait(notice: WaitNotice(isEndless: isEndless)))
     }
 
-    /// Creates the client whose events this prints.
+    /// Creates a client, and subscribes this log to the client's events.
     func client(of nodes: Redlock.NodeList, configuration: Redlock.Configuration) throws -> Redlock {
-        // A thread that serves a lock must not wait for the reader of standard error.
+        // Queue the output, so that a slow reader of standard error cannot block a thread that maintains a lock.
         try Console.queueErrors(droppedLine: { droppedLine($0) })
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         started(redlock)
-        // The client keeps its first events for the observer, so they follow the first line.
+        // Add the observer only now, so that the "started" line is printed first. No event is lost, because the client
+        // buffers its early events.
         redlock.observe { log($0) }
         return redlock
     }
 
-    /// Prints an event. The calling thread serves the lock, so the function must not block.
+    /// Prints an event. Must not block, because it runs on the client's event loop.
     func log(_ event: Redlock.Event) {
         if event.kind == .retry { warnIfHeldByParent(event) }
         if event.kind == .acquired || event.kind == .refused { wait.withLock { $0.generation += 1 } }
@@ -59,7 +61,7 @@ struct EventLog: Sendable {
         case .quiet:
             logWarning(event)
         case .text:
-            // Every vote, and every attempt of a long wait, would be too many lines.
+            // Skip individual votes and all attempts after the first, which would flood the output during a long wait.
             let isRepetition = event.attempt != 1 && (event.kind == .attempt || event.kind == .retry)
             if event.kind != .vote, !isRepetition { Console.complain("redlock: \(event)") }
         case .json:
@@ -86,7 +88,8 @@ struct EventLog: Sendable {
         }
     }
 
-    /// Prints events that may end the command early.
+    /// Prints an event in the quiet format, which shows only warnings, such as problems that may stop the command
+    /// early.
     private func logWarning(_ event: Redlock.Event) {
         if let line = renewals.withLock({ $0.line(after: event, at: .now) }) { Console.complain("redlock: \(line)") }
         let reason = event.reason ?? ""
@@ -96,10 +99,11 @@ struct EventLog: Sendable {
             Console.complain(
                 "redlock: lock '\(event.resource ?? "")' may stay held until its TTL expires: \(reason)")
         case .sameServer, .nodeEvicts, .nodeUnverified, .credentialsFailed:
-            // The set-up has a mistake, and is less safe than it seems.
+            // These events mean that the deployment is misconfigured, and less safe than it seems.
             if let node = event.node { Console.complain("redlock: \(node): \(reason)") }
         case .runFailed:
-            // The next holder reports a failure that could not be stored, and that may be this process.
+            // Skip a failure that was already printed. This event can arrive twice: if the nodes could not store the
+            // failure, the lock's next holder reports it again, and that holder may be this process.
             guard lastFailure.withLock({ exchange(&$0, with: event.lease) }) != event.lease else { return }
             let end = event.code == .attemptsExhausted ? "; no attempts left" : ""
             Console.complain(
@@ -134,7 +138,7 @@ struct EventLog: Sendable {
 // MARK: - The command's own events
 
 extension EventLog {
-    /// Prints the first line: the settings as the program understood them.
+    /// Prints the first line of verbose output: the parsed node list and the quorum.
     private func started(_ redlock: Redlock) {
         let nodes = redlock.nodes.count == 1 ? "1 node" : "\(redlock.nodes.count) nodes"
         note("\(nodes), quorum \(redlock.quorum): \(redlock.nodes.joined(separator: ", "))", event: "started") {
@@ -143,9 +147,10 @@ extension EventLog {
         }
     }
 
-    /// Schedules the notice for a long wait. Call it before any node is asked.
+    /// Schedules the message that explains a long wait for the lock. Must be called before any request is sent to the
+    /// nodes.
     ///
-    /// - Parameter parent: The outer `redlock run` that says that it holds the lock.
+    /// - Parameter parent: The outer `redlock run` that holds the same lock according to the environment, if any.
     @MainThread
     func beginWait(for resource: Resource, on redlock: Redlock, heldByParent parent: HeldLocks.Holder?) {
         wait.withLock { $0.parent = parent }
@@ -167,12 +172,14 @@ extension EventLog {
         warning("waiting for '\(resource)': \(reason)", event: "waiting")
     }
 
-    /// Warns of overdue renewals, until the task is cancelled. The other formats print `nodeStalled` instead.
+    /// Prints a warning when a renewal is overdue, and runs until the task is cancelled. Only the quiet format needs
+    /// this warning; the other formats print the `nodeStalled` event.
     @MainThread
     func watchRenewals(ttl: Duration, maximumHold: Duration?) async {
         let start = ContinuousClock.now
         while format == .quiet, !Task.isCancelled {
-            // No renewal is due in the last TTL of the maximum hold time.
+            // The lease is not renewed during the last TTL of the maximum hold time, so stop checking for overdue
+            // renewals then.
             if let maximumHold, .now - start >= maximumHold - ttl { return }
             if let line = renewals.withLock({ $0.lineIfOverdue(ttl: ttl, at: .now) }) {
                 Console.complain("redlock: \(line)")
@@ -181,7 +188,7 @@ extension EventLog {
         }
     }
 
-    /// Prints a wait for processes, with their names.
+    /// Prints why the program is still waiting for the command or its descendants, and lists those processes.
     func waiting(_ delay: Supervisor.Delay, members: [Descendants.Member], signalsAll: Bool) {
         let names = members.filter { !$0.hasEnded }.map { "\($0)" + ($0.isStopped ? " stopped" : "") }
         let list = names.isEmpty ? "" : ": \(names.joined(separator: ", ").excerpt(120))"
@@ -203,7 +210,7 @@ extension EventLog {
         warning(message, event: "waitingForDescendants")
     }
 
-    /// What to do about an error.
+    /// Returns advice for the user on how to fix an error; empty if there is none.
     func hint(for code: RedlockError.Code) -> String {
         switch code {
         case .heldByAnother: "`--wait TIME` waits longer; `redlock status NAME` shows the details"
@@ -232,9 +239,10 @@ extension EventLog {
         note("command ended, exit code \(exitCode)", event: "commandEnded") { $0.add("exit_code", value: exitCode) }
     }
 
-    /// Prints that another machine has done the run, or is doing it. That is normal, so cron must not send a mail about it.
+    /// Reports that another process has completed the run, or is working on it. This is normal, so the quiet format
+    /// prints nothing by default: cron would mail any output.
     ///
-    /// - Parameter isUnexpected: Whether to print it in the quiet format too.
+    /// - Parameter isUnexpected: Whether to print the message in the quiet format too.
     func leftToOthers(_ run: ScheduledRun, of job: Resource, isDone: Bool, isUnexpected: Bool = false) {
         let state = isDone ? "is already done; use --rerun to run it again" : "is running in another process"
         let text = "run '\(run.name.printable)' of '\(job)' \(state)"
@@ -257,7 +265,8 @@ extension EventLog {
         log(event) { $0.add("message", value: message) }
     }
 
-    /// Prints why the command did not run to its end, and what to do next. In JSON too, it is the last line.
+    /// Prints the final error: why the command did not run to completion, and a hint on what to do. This is the last
+    /// line of output, in the JSON format too.
     func failure(_ message: String, code: String, hint: String = "") {
         guard format == .json else {
             let line = "\(Console.styled("redlock:", style: .bad, on: .errors)) \(message)"
@@ -270,7 +279,7 @@ extension EventLog {
         Console.complain(object.text, isLast: true)
     }
 
-    /// The line that replaces lines that were dropped because nobody read them in time.
+    /// Returns the message that reports `count` lines dropped because standard error was not read fast enough.
     func droppedLine(_ count: Int) -> String {
         guard format == .json else {
             return
@@ -283,7 +292,8 @@ extension EventLog {
 }
 
 extension Resource {
-    /// The name as it is, because JSON has escapes of its own. It has none for bytes that are not UTF-8.
+    /// The resource name for JSON output. Valid UTF-8 is left unescaped, because the JSON encoder escapes it. Other
+    /// names use the escaped `description`, because JSON cannot represent arbitrary bytes.
     var jsonText: String {
         all.map { String(validating: $0.bytes, as: UTF8.self) ?? $0.description }.joined(separator: ", ")
     }

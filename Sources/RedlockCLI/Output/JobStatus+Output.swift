@@ -2,7 +2,7 @@ import Redlock
 import RedlockAdmin
 import RedlockCommandSupport
 
-// The status of a job as text and as JSON. Nil is a name without a record.
+// Formats the status of a job as text and as JSON. A nil status means that the resource has no job record.
 
 extension JobStatus? {
     var lines: [String] {
@@ -37,7 +37,7 @@ extension JobStatus? {
 extension JobStatus {
     fileprivate var hasNoAttemptLeft: Bool { latest == lastFailure && latest?.isLastAllowed == true }
 
-    /// The last outcome, as the rest of a sentence that begins with the job's name.
+    /// The job's latest outcome, worded to follow the job's name: "is running: …".
     var summary: String {
         guard let latest else { return "is not running; it skipped run \(lastSkipped ?? "")" }
         return switch latest {
@@ -51,7 +51,7 @@ extension JobStatus {
 }
 
 extension JobStatus.Attempt {
-    /// The time since its end, by this machine's clock.
+    /// The time since the attempt ended, measured with this machine's wall clock.
     var age: Duration { Redlock.Timestamp.now - startTime - (duration ?? .zero) }
 
     fileprivate var json: JSONObject {

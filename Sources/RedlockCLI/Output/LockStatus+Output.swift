@@ -4,10 +4,10 @@ import RedlockCommandSupport
 import RedlockCore
 import RedlockPlatform
 
-// The status of locks as text and as JSON.
+// Formats the status of locks as text and as JSON.
 
 extension [LockStatus] {
-    /// A line for each node if there is one lock, and otherwise a line for each lock.
+    /// The statuses as a table: one row per node for a single lock, otherwise one row per lock.
     var text: String {
         guard count != 1 else { return first!.page }
         let header = ["resource", "state", "left", "keys", "fencing", "waiting", "owner", "holder"]
@@ -25,10 +25,11 @@ extension [LockStatus] {
 }
 
 extension LockStatus {
-    /// The holders, or the owner of the keys if nobody holds the lock.
+    /// The owners to display: the lock's holders or, if no client has a quorum, the client with keys on the most nodes.
     var shownOwners: [Owner] { holders.isEmpty ? owner.map { [$0] } ?? [] : holders }
 
-    /// The nodes report only the beginning of a long queue. SQL servers and etcd keep none.
+    /// The length of the wait queue, for display. A "+" marks a lower bound, because nodes report only the start of a
+    /// long queue. SQL and etcd nodes have no wait queue.
     fileprivate var queueLength: String {
         waiters.isEmpty ? "-" : "\(waiters.count)" + (waiters.count == Limits.reportedWaiters ? "+" : "")
     }
@@ -53,7 +54,8 @@ extension LockStatus {
             + Console.styled("\(self).", style: style)
     }
 
-    /// One line. Later versions may add members and states; `version` changes if the meaning of a member changes.
+    /// The status as a JSON object. Later releases may add fields and states; `version` changes only if the meaning of
+    /// a field changes.
     var json: JSONObject {
         var object = JSONObject()
         object.add("schema", value: "redlock-status")
@@ -95,7 +97,7 @@ extension LockStatus {
 }
 
 extension [LockStatus.Owner] {
-    /// The first digits of the owner IDs, and the names.
+    /// The table cells "owner" and "holder": the abbreviated owner IDs, and the holder names.
     fileprivate var cells: [String] {
         guard let first else { return ["-", "-"] }
         guard !first.isForeign else { return ["-", "another program: \(first.id.printable)"] }

@@ -2,14 +2,15 @@ import Redlock
 import RedlockAdmin
 
 extension Redlock {
-    /// Who holds this resource, or the first of several; nil unless the nodes show a holder that uses this library.
+    /// Looks up the holder of the resource or, for several resources, of the first that is held. Returns nil if the
+    /// nodes show no holder that uses this library.
     func holder(of resource: Resource) async -> (resource: Resource, name: String)? {
         let statuses = try? await statuses(of: resource.all, endingAtQuorum: true)
         let held = statuses?.first { $0.state == .held && $0.owner?.isForeign == false }
         return held.map { ($0.resource, $0.describeHolders(by: \.processName)) }
     }
 
-    /// Adds the holder's name to an error that says that a lock is held.
+    /// Adds the holder's name to a `heldByAnother` error. Other errors are returned unchanged.
     func namingHolder(in error: any Error) async -> any Error {
         guard let error = error as? RedlockError, error.code == .heldByAnother, let resource = error.resource,
             let holder = await holder(of: resource)

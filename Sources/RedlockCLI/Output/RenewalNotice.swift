@@ -1,16 +1,17 @@
 import Redlock
 
-/// Decides when the command warns about the renewals of its lock.
+/// Decides when `redlock run` warns about problems with renewing its lock.
 ///
-/// An operator should hear of trouble before the lock is lost, but not of each retry. The rule: *warn once when a renewal fails or less
-/// than half of the TTL is left, and once when a renewal succeeds after that.* The second condition covers servers that hang: their
-/// renewal stays open, and may never fail. A renewal is due after a third of the TTL, so a healthy lease never meets that condition.
+/// An operator should be warned before the lock is lost, but not about each retry. The rule: *warn once when a renewal
+/// fails or less than half of the TTL is left. Print one more message when a renewal succeeds again.* The remaining
+/// time is checked because a renewal on a hung server stays pending, and may never fail. A healthy lease always has
+/// more than half of the TTL left, because it is renewed after a third of the TTL.
 struct RenewalNotice {
-    /// Nil while no lock is held.
+    /// The resource and expiry time of the current lease; nil while no lock is held.
     private var lease: (resource: Resource, validUntil: ContinuousClock.Instant)?
     private var hasWarned = false
 
-    /// The line to print for an event, if any.
+    /// Records an event, and returns the message to print for it, if any.
     mutating func line(after event: Redlock.Event, at now: ContinuousClock.Instant) -> String? {
         guard let resource = event.resource else { return nil }
         switch event.kind {
@@ -29,7 +30,7 @@ struct RenewalNotice {
         }
     }
 
-    /// The line to print if the lease is valid, but less than half of its TTL is left.
+    /// Returns a one-time warning if the lease is still valid but less than half of the TTL is left.
     mutating func lineIfOverdue(ttl: Duration, at now: ContinuousClock.Instant) -> String? {
         guard let lease, !hasWarned, (.zero..<ttl / 2).contains(lease.validUntil - now) else { return nil }
         hasWarned = true

@@ -1,18 +1,21 @@
 import Redlock
 
-/// Decides what to print while the program waits for a lock, so that no wait that needs a person is silent.
+/// Decides when to tell the user why the program is still waiting for a lock.
 struct WaitNotice: Sendable {
-    /// How long there must be no quorum before a line says so. A quarantined lock may turn out to be held meanwhile.
+    /// The delay before a missing quorum is reported. The delay avoids a needless message about quarantined nodes,
+    /// because a retry may show that another client holds the lock anyway.
     private static let outageNoticeDelay = Duration.milliseconds(400)
-    /// The least time between two lines with different causes, and with the same cause.
+    /// The minimum interval between two "waiting" messages that give different causes. A message with the same cause is
+    /// repeated only after `repetition`.
     private static let shortestInterval = Duration.seconds(10)
     private static let repetition = Duration.seconds(300)
 
     private enum Cause: Equatable {
         case holder
-        /// Enough nodes answer, but they are quarantined from voting, for these reasons.
+        /// Enough nodes are reachable, but some cannot vote because they are in quarantine. The set contains the
+        /// reasons.
         case quarantine(Set<String>)
-        /// With the reasons of the failures, such as a wrong password.
+        /// Too few nodes are available. The set contains their errors, such as a wrong password.
         case outage(Set<String>)
 
         func isNew(since other: Cause) -> Bool {
@@ -33,7 +36,7 @@ struct WaitNotice: Sendable {
         self.isEndless = isEndless
     }
 
-    /// Notes an event, and returns the text to print because of it, if any.
+    /// Records an event, and returns the message to print for it, if any.
     mutating func line(after event: Redlock.Event, at now: ContinuousClock.Instant) -> String? {
         switch event.kind {
         case .acquired:
@@ -50,10 +53,10 @@ struct WaitNotice: Sendable {
         return nil
     }
 
-    /// The text for a wait that takes long; nil if one was printed already, or if the wait is expected.
+    /// Returns the message for a long wait; nil if a message was already printed, or if the wait is expected.
     ///
-    /// - Parameter isWatched: Whether standard error is a terminal. Otherwise it is normal to wait for a holder, and cron must not
-    ///   send a mail about it.
+    /// - Parameter isWatched: Whether standard error is a terminal. Waiting for another holder is normal, so it is
+    ///   reported only on a terminal or if the wait has no time limit. This keeps cron from mailing the message.
     mutating func reminder(isWatched: Bool, at now: ContinuousClock.Instant) -> String? {
         printed == nil && (cause != .holder || isWatched || isEndless) ? text(at: now) : nil
     }
@@ -78,7 +81,7 @@ struct WaitNotice: Sendable {
         guard now - since >= Self.outageNoticeDelay else { return false }
         guard let printed else { return true }
         guard cause.isNew(since: printed.cause) else { return now - printed.at >= Self.repetition }
-        // The line about a quarantine says how long the wait will be, so a correction cannot be postponed.
+        // Report a new quarantine immediately, because it changes how long the user has to wait.
         if case .quarantine = cause { return true }
         return now - printed.at >= Self.shortestInterval
     }

@@ -2,7 +2,7 @@ import CRedlockProcess
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// The ways in which the program ends. Each of them prints the queued output first, if somebody reads it.
+/// The functions that terminate the program. Each first waits a limited time for queued output to be written.
 enum Ending {
     @MainThread
     static func end(_ status: Exit) -> Never {
@@ -19,7 +19,7 @@ enum Ending {
         }
     }
 
-    /// Gives a signal its default effect. Shells and systemd tell that from exit code 128 + n.
+    /// Terminates the program by a signal. Shells and systemd distinguish this from a normal exit with code 128 + n.
     static func die(of signal: Int32) -> Never {
         Console.flush()
         cprocess_die_of(signal)

@@ -2,19 +2,20 @@ import CRedlockProcess
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// The global actor of the command's main thread.
+/// The global actor for the program's main thread.
 ///
-/// The main thread takes the signals of the process, keeps time, and does the work of `redlock run`. So this work
-/// needs no thread of a pool: if the system refuses threads, Dispatch would ask for one again and again, without end.
-/// The main thread also starts the command, because the kernel sends a child its death signal when the *thread* that
-/// started it ends.
+/// The main thread handles signals, runs timers, and does the work of `redlock run`. This work avoids Dispatch's thread
+/// pool, because Dispatch retries forever if the system refuses to create a thread.
+///
+/// The main thread also spawns the command. The kernel sends a child its parent-death signal when the *thread* that
+/// spawned it exits. The spawning thread must therefore live as long as the process.
 @globalActor
 package actor MainThread {
     package static let shared = MainThread()
 
     package nonisolated var unownedExecutor: UnownedSerialExecutor { unsafe MainLoop.shared.asUnownedSerialExecutor() }
 
-    /// Starts a task on the main thread. All of it runs there, including functions without isolation.
+    /// Starts a task that runs entirely on the main thread, including its calls to nonisolated functions.
     @discardableResult
     static func start<Value: Sendable>(
         _ body: @escaping @MainThread @Sendable () async throws -> Value
@@ -22,7 +23,7 @@ package actor MainThread {
         Task(executorPreference: MainLoop.shared) { try await body() }
     }
 
-    /// Returns at this time or a little later, even if the task is cancelled.
+    /// Sleeps until `time`, or slightly longer. Ignores task cancellation.
     @MainThread
     static func sleep(until time: ContinuousClock.Instant) async {
         await withCheckedContinuation { MainLoop.shared.wake($0, at: time) }
@@ -32,16 +33,16 @@ package actor MainThread {
 /// A signal that the process received.
 struct ReceivedSignal: Sendable {
     let number: Int32
-    /// Whether the kernel sent the signal, usually because of a terminal key. The other programs of this group
-    /// received it too.
+    /// Whether the kernel sent the signal, usually because of a terminal key such as Ctrl-C. If so, the rest of this
+    /// process group received the signal too.
     let isFromTerminal: Bool
     let sender: pid_t
 }
 
-/// The loop of the main thread: signals, time, and the jobs of ``MainThread``.
+/// The main thread's event loop. Handles signals and timers, and is the executor of ``MainThread``.
 ///
-/// All threads block the signals, except during a write that is not queued. Other threads wake the loop by a SIGCHLD
-/// to this thread. After each signal the loop checks everything.
+/// All threads keep the signals blocked, except during a blocking write of output. Other threads wake the loop by
+/// sending SIGCHLD to the main thread. After any signal, the loop checks for all kinds of pending work.
 final class MainLoop: SerialExecutor, TaskExecutor {
     typealias SignalHandler = @MainThread @Sendable (ReceivedSignal) -> Void
 
@@ -51,12 +52,12 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         var jobs: [UnownedJob] = []
         var sleepers: [(time: ContinuousClock.Instant, continuation: CheckedContinuation<Void, Never>)] = []
         var handler: SignalHandler?
-        /// The signal that was taken and not handled yet.
+        /// A signal that has been dequeued but not yet passed to the handler.
         var signal: ReceivedSignal?
     }
 
-    /// The longest wait while a task sleeps. The kernel measures a wait by a clock that stops while the machine is
-    /// suspended.
+    /// The longest single wait of the loop while a task is sleeping. The kernel's timeout does not advance while the
+    /// machine is suspended, so one long wait could wake the task far too late.
     private static let longestWait = Duration.seconds(1)
 
     private let state = Locked(State())
@@ -78,13 +79,12 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         state.withLock { $0.sleepers.append((time, continuation)) }
     }
 
-    /// Calls the handler for each signal from now on. Before this, the signals end the program, as they end any
-    /// other.
+    /// Installs the handler for all later signals. Until a handler is installed, signals have their default effect.
     func handleSignals(_ handler: @escaping SignalHandler) {
         state.withLock { $0.handler = handler }
     }
 
-    /// Handles the pending signals. Call it before a decision that depends on whether there was one.
+    /// Handles all pending signals now. Call this before a decision that depends on whether a signal has arrived.
     @MainThread
     func takePendingSignals() {
         guard let handler = state.withLock({ $0.handler }) else { return dispatchPendingSignal() }
@@ -92,22 +92,23 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         while let signal = nextSignal(of: RedlockCommand.start.ending, until: .now) { handler(signal) }
     }
 
-    /// Gives a pending signal its default effect, while there is no handler.
+    /// Applies the default action of a pending signal, if there is one. Used while no handler is installed.
     private func dispatchPendingSignal() {
         if let signal = nextSignal(of: RedlockCommand.start.ending, until: .now) { dispatch(signal) }
     }
 
-    /// Serves the loop for the life of the process. Call it on the main thread.
+    /// Runs the loop until the process exits. Must be called on the main thread.
     ///
-    /// An asynchronous `main` would hand the main thread over to Dispatch, which parks it with no signal blocked.
+    /// The program has no async `main`, because that would hand the main thread over to Dispatch, which parks the
+    /// thread with all signals unblocked.
     ///
-    /// - Parameter signals: The signals to wait for, SIGCHLD included. All threads block them.
+    /// - Parameter signals: The signals to wait for, including SIGCHLD. They must be blocked in all threads.
     func run(waitingFor signals: sigset_t) -> Never {
         checkIsolated()
         while true {
             runJobs()
             let next = wakeSleepers()
-            // What the sleepers do next is a job.
+            // Waking a sleeping task enqueues work. Run that work before blocking again.
             if state.withLock({ !$0.jobs.isEmpty }) { continue }
             if let signal = nextSignal(of: signals, until: next) { dispatch(signal) }
         }
@@ -124,9 +125,9 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         }
     }
 
-    /// Wakes the sleepers that are due.
+    /// Resumes the sleeping tasks whose deadline has passed.
     ///
-    /// - Returns: The time at which the next sleeper is due; nil if none sleeps.
+    /// - Returns: The earliest remaining deadline; nil if no task is sleeping.
     private func wakeSleepers() -> ContinuousClock.Instant? {
         let now = ContinuousClock.now
         let (awake, next) = state.withLock { state in
@@ -138,14 +139,15 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         return next
     }
 
-    /// The next signal; nil if the time comes first.
+    /// Waits for one of `signals`, and returns it; nil if the wait times out.
     private func nextSignal(of signals: sigset_t, until time: ContinuousClock.Instant?) -> ReceivedSignal? {
         var signals = signals
         var info = unsafe siginfo_t()
         var number: Int32 = -1
         if let time {
             let wait = min(max(time - ContinuousClock.now, .zero), Self.longestWait)
-            // Round up, or the loop would wait once more for the rest. Zero stays zero: any other limit makes the thread sleep.
+            // Round the timeout up, or the loop would wake too early and have to wait again. A zero timeout stays zero,
+            // and does not block.
             var limit = cprocess_timespec(Int((wait / .nanoseconds(1)).rounded(.up)))
             number = unsafe cprocess_take_signal(&signals, &info, &limit)
         } else {

@@ -2,51 +2,55 @@ import CRedlockProcess
 import RedlockHost
 import RedlockPlatform
 
-/// The state that the process inherited, saved and repaired before anything else happens. The process may have been
-/// started with any signal ignored or blocked, and without standard input, output or error.
+/// Saves the signal state that the process inherited, and sets up signals and standard streams at startup. The process
+/// may have been started with any signal ignored or blocked, and with standard input, output or error closed.
 struct ProcessStart: Sendable {
     /// The signals that are passed on to the command.
     static let forwarded = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH]
 
-    /// The inherited signal state. The command is started with it.
+    /// The signal state that this process inherited. The command is started with the same state.
     let inherited: SignalState
-    /// The signals that the main thread waits for. A signal that was inherited as ignored or blocked is not among
-    /// them, so it stays without effect.
+    /// The signals that the main thread waits for. Signals inherited as ignored or blocked are excluded (except
+    /// SIGCHLD), so they still have no effect.
     let awaited: sigset_t
-    /// The signals among them that end or stop this program, as they do any other, while it only prints.
+    /// The signals in `awaited` except SIGCHLD. They are unblocked during a blocking write of output, so that they can
+    /// terminate or suspend the program as usual.
     let ending: sigset_t
 
-    /// Reads the inherited state and blocks the signals. Call it before any thread is started, because threads
-    /// inherit the blocked signals.
+    /// Reads the inherited state and blocks the signals. Must run before any thread is started, because new threads
+    /// inherit the signal mask.
     init() {
         Self.fillStandardStreams()
         let inherited = SignalState.current
         self.inherited = inherited
         var awaited = Self.set(of: (Self.forwarded + [SIGTSTP]).filter { inherited.takes($0) })
         ending = awaited
-        // The end of the command must be noticed, whatever state was inherited.
+        // Always wait for SIGCHLD, even if it was inherited as ignored or blocked, so that the command's exit is
+        // noticed.
         unsafe sigaddset(&awaited, SIGCHLD)
         self.awaited = awaited
         cprocess_expect_children()
-        // The reader of the output may leave, and a file may reach its limit.
+        // Do not die if the reader of the output closes the pipe, or if an output file reaches its size limit.
         signal(SIGPIPE, SIG_IGN)
         signal(SIGXFSZ, SIG_IGN)
         unsafe pthread_sigmask(SIG_BLOCK, &awaited, nil)
-        // A write unblocks the signals, because its reader may never come. They must end the program then.
+        // Install handlers that terminate the program. They run only during a write of output, when these signals are
+        // unblocked. This lets a signal end the program even if the write hangs forever.
         for number in Self.forwarded where number != SIGWINCH && inherited.takes(number) { cprocess_end_on(number) }
-        // In the background, these signals would stop this program: SIGTTOU when it gives the terminal away, and
-        // SIGTTIN with the rest of its group when another member reads from the terminal. It must not stop while the
-        // command runs.
+        // Block the signals that would suspend this program in the background, because it must keep running while the
+        // command runs. SIGTTOU is sent when the program hands the terminal over. SIGTTIN is sent to the whole process
+        // group when another member reads from the terminal.
         var background = Self.set(of: [SIGTTOU, SIGTTIN])
         unsafe pthread_sigmask(SIG_BLOCK, &background, nil)
     }
 
-    /// Fills missing descriptors among 0 to 2, so that no socket becomes the command's standard output. The command
-    /// does not inherit the substitutes: it gets the descriptors that it would have without this program.
+    /// Opens a placeholder for each of the descriptors 0 to 2 that is closed. Otherwise a new socket could get one of
+    /// these numbers, and be used as a standard stream. The placeholders are close-on-exec, so the command still finds
+    /// these descriptors closed.
     private static func fillStandardStreams() {
         for number in STDIN_FILENO...STDERR_FILENO where fcntl(number, F_GETFD) < 0 {
-            // `open` returns the lowest free descriptor. That is this one, because the lower ones are filled. Without
-            // /dev, any descriptor will do.
+            // `open` returns the lowest free descriptor, which is `number` because all lower ones are open. If /dev is
+            // missing, use a socket as the placeholder.
             if unsafe open("/dev/null", O_RDWR | O_CLOEXEC) < 0 {
                 _ = makeSocket(AF_UNIX, kind: .datagram)
             }
@@ -56,17 +60,18 @@ struct ProcessStart: Sendable {
     /// Whether the process was started without standard output.
     static var lacksOutput: Bool { fcntl(STDOUT_FILENO, F_GETFD) & FD_CLOEXEC != 0 }
 
-    /// Stops this process, as Ctrl-Z does, and returns when it continues.
+    /// Suspends this process, as Ctrl-Z does, and returns when the process is continued.
     ///
-    /// - Parameter withGroup: Whether the whole process group stops. It must if the terminal did not send the group
-    ///   the signal.
-    /// - Returns: False if the process was not stopped: the kernel does not stop a process that no shell could
-    ///   continue.
+    /// - Parameter withGroup: Whether to suspend the whole process group. Must be true if the terminal did not send the
+    ///   signal to this group.
+    /// - Returns: False if the process was not suspended. The kernel ignores the signal if there is no shell that could
+    ///   continue the process.
     static func stop(withGroup: Bool, by number: Int32 = SIGTSTP) -> Bool {
         var stop = set(of: [number])
         var resume = set(of: [SIGCONT])
         var before = sigset_t()
-        // SIGCONT is blocked, so that it stays pending and shows afterwards that it came.
+        // Block SIGCONT so that it stays pending. A pending SIGCONT afterwards shows that the process was really
+        // suspended.
         unsafe pthread_sigmask(SIG_BLOCK, &resume, &before)
         defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
         if withGroup { kill(0, number) } else { raise(number) }

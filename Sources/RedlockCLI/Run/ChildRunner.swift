@@ -3,24 +3,26 @@ import Redlock
 import RedlockHost
 import RedlockPlatform
 
-/// The command and its ``Descendants``, as processes. It tells the ``Supervisor`` what happens to them, and does what that decides.
+/// Runs the command as a child process and tracks its ``Descendants``. Reports process events to the ``Supervisor``,
+/// and performs the actions that the supervisor returns.
 @MainThread
 final class ChildRunner {
-    /// The lease expired right before the command was to start.
+    /// Thrown if the lease expires just before the command would start.
     struct LeaseExpired: Error {}
 
     /// The environment variable with the command's fencing token.
     static let fencingVariable = "REDLOCK_FENCING_TOKEN"
-    /// The intervals at which the descendants are checked after the command has exited. They grow, because a check may read all of /proc.
+    /// The range of the polling interval for descendants after the command has exited. The interval grows, because each
+    /// check may read all of /proc.
     private static let checkIntervals = Duration.milliseconds(10) ... .milliseconds(200)
 
     private let options: RunOptions
     private let log: EventLog
     private let terminal = ControllingTerminal()
     private(set) var supervisor: Supervisor
-    /// Nil before the start and after the verdict.
+    /// The state of the running command; nil before the command starts and after the supervisor's ``Verdict``.
     private var run: Run?
-    /// Ends the wait for the lock.
+    /// A callback that cancels the wait for the lock.
     var endWait: () -> Void = {}
 
     private struct Run {
@@ -34,10 +36,10 @@ final class ChildRunner {
         var command: ChildProcess { descendants.command }
     }
 
-    /// The end of a run.
+    /// The result of running the command.
     struct End: Sendable {
         let verdict: Verdict
-        /// What a loss of the lock means for the work.
+        /// The hint to print if the lock was lost. Explains how the loss affected the command's work.
         let lossHint: String
     }
 
@@ -49,12 +51,13 @@ final class ChildRunner {
 
     func prepareNextRun() { supervisor = Supervisor(options.rules) }
 
-    /// Starts the command, stops it if the lease is lost, and waits for the verdict.
+    /// Starts the command, stops it if the lease is lost, and waits for the supervisor's ``Verdict``.
     ///
-    /// - Parameter environment: Variables for the command, in addition to this program's own.
-    /// - Throws: `ChildProcess.SpawnError`; ``LeaseExpired``; `CancellationError` if a signal came before the start.
+    /// - Parameter environment: Environment variables for the command, in addition to the inherited ones.
+    /// - Throws: `ChildProcess.SpawnError`; ``LeaseExpired``; `CancellationError` if a signal arrived before the start.
     func run(under lease: Lease, environment: [[UInt8]]) async throws -> End {
-        // A signal that came with the grant was meant for this program.
+        // Handle pending signals first: a signal that arrived while the lock was being acquired is meant for `redlock`,
+        // not for the command.
         MainLoop.shared.takePendingSignals()
         guard supervisor.stopRequest == nil else { throw CancellationError() }
         guard lease.isValid else { throw LeaseExpired() }
@@ -79,7 +82,7 @@ final class ChildRunner {
         conditions.errors = .inherited
         conditions.family = .ownGroup
         conditions.environment = environment
-        // An inherited fencing token belongs to another lock.
+        // Do not pass on an inherited fencing token, because it belongs to a different lock.
         conditions.withoutVariables = [Self.fencingVariable]
         conditions.signals = RedlockCommand.start.inherited
         conditions.deathSignal = SIGKILL
@@ -97,7 +100,8 @@ final class ChildRunner {
 
     private func watch(_ lease: Lease) async {
         guard await lease.waitForLoss() != nil, !Task.isCancelled else { return }
-        // If this program was paused, the work may have ended by itself meanwhile.
+        // Check the processes before reporting the loss: if this program was paused, the command may have finished in
+        // the meantime.
         reap()
         check()
         handle(.lockLost)
@@ -135,13 +139,14 @@ extension ChildRunner {
             guard let run else { return _ = ProcessStart.stop(withGroup: false) }
             if run.exit != nil { run.jobControl.askCommandToSuspend() } else { run.jobControl.suspendWithOrphans() }
         default:
-            // The kernel delivers a key before the SIGCHLD of a command that has just exited.
+            // The supervisor must learn of the command's exit before it handles a key such as Ctrl-C. If both signals
+            // are pending, the kernel delivers the key's signal before SIGCHLD. So check for an exit now.
             if signal.isKey { reap() }
             handle(.received(.init(number: signal.number, isFromTerminal: terminal.hasSent(signal))))
         }
     }
 
-    /// Collects the status of all children. The command may have exited, or been suspended.
+    /// Reaps all exited children, and handles the command's exit or suspension.
     private func reap() {
         guard let run, run.exit != nil else { return ChildProcess.reapOthers(than: nil) }
         ChildProcess.reapOthers(than: run.command)
@@ -157,7 +162,8 @@ extension ChildRunner {
     }
 
     private func commandExited(_ exit: Exit, in run: Run) {
-        // Children that ended after the command were left for this call.
+        // Reap again: the earlier `reapOthers` call stopped when it reached the command, so it may have missed other
+        // exited children.
         ChildProcess.reapOthers(than: nil)
         handle(.exited(exit, leaving: run.descendants.remains, hadTerminal: terminal.belongs(to: run.command.id)))
         terminal.takeBack(from: run.command.id)
@@ -167,7 +173,9 @@ extension ChildRunner {
 
     private func check() {
         guard let remains = run?.descendants.remains else { return }
-        // A service manager signals all processes at once, and the others may be quicker than this program.
+        // Handle pending signals first, so that killed descendants are not mistaken for finished ones. A service
+        // manager signals all processes at once, so descendants can die before this program has handled the same
+        // signal.
         MainLoop.shared.takePendingSignals()
         handle(.checked(remains))
     }
@@ -185,7 +193,7 @@ extension ChildRunner {
         case .endWait: endWait()
         case .forward(let number, let recipients): forward(number, to: recipients)
         case .terminateOrphans: run?.descendants.terminateOrphans()
-        // A suspended process does not handle SIGTERM before it continues.
+        // Send SIGCONT too, because a suspended process cannot handle SIGTERM until it is continued.
         case .terminateAll: for number in [SIGTERM, SIGCONT] { stopAll(by: number) }
         case .killAll: stopAll(by: SIGKILL)
         case .keep(let key): key.keep()
@@ -203,7 +211,7 @@ extension ChildRunner {
         guard let run else { return }
         do throws(ChildProcess.SignalFailure) {
             try run.descendants.signal(number, to: recipients)
-            // A suspended command handles the signal only after it continues.
+            // Send SIGCONT too, because a suspended command cannot handle the signal until it is continued.
             if Supervisor.terminationSignals.contains(number) { try run.command.signalGroup(SIGCONT) }
         } catch .notPermitted where number != SIGWINCH {
             log.warning(

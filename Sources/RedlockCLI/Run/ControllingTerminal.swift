@@ -2,13 +2,13 @@ import RedlockPlatform
 
 /// The terminal from which this program was started.
 ///
-/// The command is a process group of its own. It gets the terminal only when it asks for it, and the kernel stops it
-/// for asking. Until then this program's group has the terminal. So the terminal's keys reach this program and
-/// everything that was started with it, such as a pager behind it or the script around it.
+/// The command runs in its own process group, at first in the background. This program's group stays in the foreground,
+/// so that Ctrl-C also reaches the calling script, or a pager in the same pipeline. If the command tries to use the
+/// terminal, the kernel suspends it with SIGTTIN or SIGTTOU. Only then is the command moved to the foreground.
 struct ControllingTerminal: Sendable {
-    /// Nil if there is no terminal, as in a service or a cron job.
+    /// The descriptor of /dev/tty; nil if there is no terminal, as in a service or a cron job.
     private let descriptor: Int32?
-    /// The processes that pass the hang-up of the terminal on.
+    /// The processes that may forward SIGHUP when the terminal hangs up: the parent and the session leader.
     private let shells = [getppid(), getsid(0)]
 
     init() {
@@ -27,23 +27,24 @@ struct ControllingTerminal: Sendable {
         return signal.number == SIGHUP && hasHungUp && isRelayed
     }
 
-    /// Whether this program is in the foreground now. The shell may have put it into the background meanwhile.
+    /// Whether this program's process group is currently in the foreground. The shell can move it to the background at
+    /// any time.
     var isInForeground: Bool { belongs(to: getpgrp()) }
 
-    /// Whether this process group is in the foreground now.
+    /// Whether `group` is currently the terminal's foreground process group.
     func belongs(to group: pid_t) -> Bool {
         descriptor.map { tcgetpgrp($0) == group } ?? false
     }
 
-    /// Gives the terminal to a process group, if this program has it.
+    /// Makes `group` the foreground process group. Does nothing unless this program is in the foreground.
     func give(to group: pid_t) {
         guard isInForeground, let descriptor else { return }
         tcsetpgrp(descriptor, group)
-        // The group may have asked for the terminal before it had it, and the kernel may have stopped it for that.
+        // Continue the group, because the kernel may have suspended it for using the terminal from the background.
         kill(-group, SIGCONT)
     }
 
-    /// Takes the terminal back, if the group has it.
+    /// Moves this program's group back to the foreground, if `group` is the foreground group.
     func takeBack(from group: pid_t) {
         guard let descriptor, belongs(to: group) else { return }
         tcsetpgrp(descriptor, getpgrp())

@@ -2,11 +2,14 @@ import CRedlockProcess
 import RedlockHost
 import RedlockPlatform
 
-/// COMMAND and all processes that it has started.
+/// The command of `redlock run` and all processes that it has started.
 ///
-/// A signal to its process group misses those that have left the group, as `timeout` and `setsid` do. This program is a subreaper,
-/// so all of them stay its descendants, and /proc shows them. Without /proc, only the group is known. In a sandbox that
-/// forbids subreapers, a process is lost from sight once it is outside the group and its parent has ended.
+/// Signalling the command's process group is not enough, because programs such as `timeout` and `setsid` leave the
+/// group. So this program becomes a subreaper: it adopts orphaned descendants, and can therefore find all descendants
+/// in /proc.
+///
+/// There are two limits. Without /proc, only the process group is known. In a sandbox that forbids subreapers, orphans
+/// outside the group cannot be tracked.
 final class Descendants {
     struct Member: CustomStringConvertible {
         fileprivate let id: pid_t
@@ -24,7 +27,8 @@ final class Descendants {
             guard let stat = Folder.text(of: "/proc/\(process)/stat"), let start = stat.firstIndex(of: "("),
                 let end = stat.lastIndex(of: ")")
             else { return nil }
-            // From the second field of proc_pid_stat(5) on: 3 is the state, 4 the parent, 5 the group, 6 the session, 20 the number of threads.
+            // Index 0 is field 2 of proc_pid_stat(5). The fields used are 3 (state), 4 (parent), 5 (process group), 6
+            // (session) and 20 (number of threads).
             let fields = stat[end...].split(separator: " ")
             guard fields.count > 18, let id = pid_t(stat.prefix { $0 != " " }), let parent = pid_t(fields[2]),
                 let group = pid_t(fields[3]), let session = pid_t(fields[4])
@@ -39,13 +43,15 @@ final class Descendants {
         }
     }
 
-    /// The children that this program had before COMMAND, from a shell that became this program by `exec`.
+    /// The children that this process had before it started the command. They are inherited from a shell that ran
+    /// `exec redlock`.
     private let inheritedChildren = Set(Descendants.all().filter { $0.parent == getpid() }.map(\.id))
 
     private let adoptsOrphans = cprocess_adopt_orphans()
-    /// Without it, no descendant counts as a daemon.
+    /// The pipe that distinguishes daemons from background work. If it could not be created, no descendant is treated
+    /// as a daemon.
     private let pipe = InheritedPipe()
-    /// The processes that have had their SIGTERM. Many programs take a second one as an order to drop their work.
+    /// The processes that have already been sent SIGTERM. Many programs abort their work on a second SIGTERM.
     private var terminated: Set<pid_t> = []
 
     let command: ChildProcess
@@ -55,13 +61,15 @@ final class Descendants {
         pipe?.closeWriteEnd()
     }
 
-    /// All processes; none if this program has no child, because that is quick to find out.
+    /// Returns all processes in /proc. As a shortcut, returns an empty list if this program has no children.
     private static func all() -> [Member] {
         guard ChildProcess.hasAny else { return [] }
         return (Folder.names(in: "/proc") ?? []).filter { Int($0) != nil }.compactMap { Member($0) }
     }
 
-    /// - Parameter isSkipped: Whether to leave out the descendants of a process.
+    /// Returns the command and its descendants, as found in /proc.
+    ///
+    /// - Parameter isSkipped: Returns true for a process whose descendants should be omitted.
     func members(skippingBelow isSkipped: (Member) -> Bool = { _ in false }) -> [Member] {
         let children = Dictionary(grouping: Self.all(), by: \.parent)
         var found = children[getpid(), default: []].filter { !inheritedChildren.contains($0.id) }
@@ -73,25 +81,29 @@ final class Descendants {
         return found
     }
 
-    /// While a descendant is left, this program has a child, which stays in /proc until it is reaped. So processes that
-    /// fork and end during the search cannot hide the rest.
+    /// The kind of descendants that are still running: processes that do the command's work, only daemons, or none.
+    ///
+    /// If any descendant exists, the scan of /proc finds at least one, even while processes fork and exit. The reason
+    /// is that one of them is always a direct child of this program, and stays in /proc until this program reaps it.
     var remains: Supervisor.Remains {
         guard !command.hasGroup else { return .work }
         let members = members()
-        // A process that is lost from sight still shows by the pipe.
+        // A descendant that cannot be found in /proc is still detected if it keeps the inherited pipe open.
         guard !members.isEmpty else { return pipe?.isAtEnd == false ? .work : .nothing }
-        // A daemon has closed the pipe and left the session, as gpg-agent and ssh's control master do.
+        // Descendants are daemons if they have closed the inherited pipe and left this Unix session, as gpg-agent and
+        // ssh's control master do.
         let session = Member("self")?.session
         return pipe?.isAtEnd == true && members.allSatisfy { $0.session != session } ? .daemons : .work
     }
 
-    /// The descendants whose parents have ended, as arguments of kill(2). If they cannot be found, the group stands for them.
+    /// The descendants whose parents have exited, as pid arguments for kill(2). Falls back to the command's process
+    /// group if orphans cannot be identified.
     private var orphans: [pid_t] {
         guard adoptsOrphans, Member("self") != nil else { return [-command.id] }
         return members { _ in true }.filter { !$0.hasEnded }.map(\.id)
     }
 
-    /// - Throws: `notPermitted` if a process runs as a user whom this one may not signal.
+    /// - Throws: `notPermitted` if a recipient runs as another user and this program lacks permission to signal it.
     func signal(_ number: Int32, to recipients: Supervisor.Recipients) throws(ChildProcess.SignalFailure) {
         switch recipients {
         case .command: if kill(command.id, number) != 0, errno == EPERM { throw .notPermitted }
@@ -101,7 +113,8 @@ final class Descendants {
         }
     }
 
-    /// Sends SIGTERM to each orphan that has had none. An orphan stops its own children, or leaves them as orphans for the next call.
+    /// Sends SIGTERM to each orphan (a descendant whose parent has exited) that has not received it yet. If an orphan
+    /// exits without stopping its own children, they become orphans, and the next call signals them.
     func terminateOrphans() {
         for orphan in orphans where !terminated.contains(orphan) { signal(SIGTERM, toOrphan: orphan) }
     }
@@ -109,14 +122,16 @@ final class Descendants {
     private func signal(_ number: Int32, toOrphan orphan: pid_t) {
         kill(orphan, number)
         guard number == SIGTERM else { return }
-        // A stopped process does not handle SIGTERM before it continues.
+        // Send SIGCONT too, because a suspended process cannot handle SIGTERM until it is continued.
         kill(orphan, SIGCONT)
         terminated.insert(orphan)
     }
 
-    /// Signals the command's group, and the descendants outside of it.
+    /// Signals the command's process group and all descendants outside that group.
     private func signalAll(_ number: Int32) throws(ChildProcess.SignalFailure) {
-        // A nested `redlock` stops and continues all of its descendants by itself, and passes SIGTERM on to its children.
+        // A nested `redlock` passes signals on, so skip the processes that would otherwise get the signal twice. For
+        // SIGTERM, these are its direct children. For signals that suspend or continue, they are all of its
+        // descendants.
         let name = Member("self")?.name
         var recipients = members { $0.name == name && ![SIGTERM, SIGKILL].contains(number) }
         if number == SIGTERM {

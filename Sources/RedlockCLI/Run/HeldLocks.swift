@@ -1,9 +1,9 @@
 import RedlockPlatform
 
-/// The locks that outer `redlock run` processes hold for this one. They pass them on in an environment variable. A
-/// program that waits for one of these locks waits for its own end.
+/// The locks held by outer `redlock run` processes (ancestors of this process), as listed in the environment variable
+/// REDLOCK_HELD. Waiting for one of these locks is a deadlock, because it is released only after this process exits.
 struct HeldLocks: Sendable {
-    /// A `redlock run` that holds a lock.
+    /// An outer `redlock run` process that holds a lock.
     struct Holder: Sendable {
         let process: pid_t
 
@@ -14,7 +14,8 @@ struct HeldLocks: Sendable {
 
     private static let name = "REDLOCK_HELD"
 
-    /// `PROCESS KEY NODE,NODE`: fields without spaces, entries separated by semicolons, outermost first.
+    /// One entry per held key, outermost first, in the form `PID KEY NODE,NODE`. The fields contain no spaces. In the
+    /// environment variable, semicolons separate the entries.
     private let entries: [Substring]
 
     static let inherited = HeldLocks(environmentVariable(name) ?? "")
@@ -23,7 +24,7 @@ struct HeldLocks: Sendable {
         entries = text.split(separator: ";")
     }
 
-    /// The number of outer processes.
+    /// The nesting depth: the number of outer `redlock run` processes.
     var depth: Int { Set(entries.map { $0.prefix { $0 != " " } }).count }
 
     func hasHolder(_ process: pid_t) -> Bool { entries.contains { $0.hasPrefix("\(process) ") } }
@@ -52,7 +53,7 @@ struct HeldLocks: Sendable {
         return nil
     }
 
-    /// Escapes all bytes except letters, digits and a few signs as `%` and two digits.
+    /// Percent-encodes all bytes except ASCII letters, digits and `-._:/[]`.
     private static func escaped(_ bytes: [UInt8]) -> String {
         let plain = Set("-._:/[]".utf8)
         return bytes.reduce(into: "") { text, byte in

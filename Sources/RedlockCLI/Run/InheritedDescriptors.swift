@@ -1,31 +1,35 @@
 import RedlockHost
 import RedlockPlatform
 
-/// Decides whether the descriptors that COMMAND inherits allow a second attempt in the same process.
+/// Decides whether `redlock run` can safely retry the command, given the file descriptors that the command inherits.
 ///
-/// A failed attempt may have consumed its input, so that a retry finds nothing to do and succeeds. It may also have written half of a
-/// dump, to which a retry would append. So *a retry needs every descriptor to be a device, an empty input, or the log*, which is
-/// whatever standard error is. cron and systemd start their jobs that way.
+/// A failed attempt may have consumed its input, so that a retry finds nothing to do and succeeds. Or the attempt may
+/// have written half of a dump, and a retry would append to that half. So *a retry is allowed only if every descriptor
+/// is a device, an empty input, or the log* (the destination of standard error). Jobs started by cron or systemd meet
+/// this condition.
 struct InheritedDescriptors: Sendable {
-    /// Without /dev/fd, the numbers below this one are tried.
+    /// If /dev/fd cannot be listed, all descriptors below this number are probed instead.
     private static let searchLimit: Int32 = 1_024
 
     private let numbers: [Int32]
-    /// The inputs that were not empty and closed from the start.
+    /// The input descriptors that may carry data. Inputs that were already empty and closed at startup are excluded.
     private let inputs: [Int32]
 
-    /// Call it before any connection is opened.
+    /// Records the inherited descriptors. Must run before any connection is opened.
     init() {
         let candidates = Folder.names(in: "/dev/fd")?.compactMap { Int32($0) } ?? Array(0..<Self.searchLimit)
         numbers = candidates.sorted().filter { fcntl($0, F_GETFD) & FD_CLOEXEC == 0 }
         inputs = numbers.filter { ($0 == STDIN_FILENO || Self.isReadOnly($0)) && Self.mayCarryData($0) }
     }
 
-    /// Whether an input is a file, or a pipe that has data or has ended. A leader that starts again would miss its beginning.
-    /// The outputs of a leader are streams, to which it may append.
+    /// Whether the command may have consumed input that cannot be read again. If so, `--forever` does not restart the
+    /// command.
+    ///
+    /// True if any input is a file, a pipe with data, or a closed pipe. Outputs are not checked, because a restarted
+    /// command is allowed to append to them.
     var hasSpentInput: Bool { inputs.contains { Self.events(of: $0) != 0 } }
 
-    /// Why this process must not repeat the attempt that is about to begin; nil if it may.
+    /// A message that explains which inherited descriptor makes a retry unsafe; nil if a retry is safe.
     var obstacleToRetry: String? {
         switch numbers.first(where: Self.mayCarryData) {
         case nil: nil
@@ -44,7 +48,8 @@ struct InheritedDescriptors: Sendable {
         switch file.st_mode & S_IFMT {
         case S_IFCHR: return false
         case S_IFREG: return file.st_size > 0 || !isReadOnly(descriptor)
-        // Only a pipe that is empty and closed reports nothing but the hang-up.
+        // A pipe carries no data if it is the `InheritedPipe` of an outer `redlock run`, or if it is empty and closed.
+        // For an empty, closed pipe, `poll` reports POLLHUP and no other event.
         default: return file.st_mode != InheritedPipe.mode && events(of: descriptor) != POLLHUP
         }
     }

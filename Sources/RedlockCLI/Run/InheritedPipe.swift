@@ -1,18 +1,20 @@
 import RedlockPlatform
 
-/// A pipe whose write end COMMAND inherits, as it inherits the locked file under flock(1). A daemon closes the descriptors that it has
-/// inherited, and background work keeps them.
+/// A pipe that distinguishes daemons from background work: a daemon closes its inherited descriptors, while background
+/// work keeps them open. The command inherits the write end, just as it would inherit the locked file under flock(1).
 final class InheritedPipe {
-    /// Shell scripts use the descriptors up to 9, and a login shell of bash does not pass on those up to 19.
+    /// The lowest descriptor number for the write end. Lower numbers are unsafe: shell scripts use 0 to 9, and the
+    /// children of a bash login shell do not inherit 10 to 19.
     private static let lowestDescriptor: Int32 = 20
 
-    /// A pipe without permissions. An inner `redlock run` knows by this mode that the pipe carries no data.
+    /// The pipe's file mode: a FIFO with no permission bits. A nested `redlock run` recognizes the pipe by this mode,
+    /// and so does not mistake it for one that carries data.
     static let mode = S_IFIFO
 
     private let readEnd: Int32
     private var writeEnd: Int32?
 
-    /// Nil if this process has too few descriptors.
+    /// Creates the pipe. Returns nil if this process has run out of file descriptors.
     init?() {
         var ends: [Int32] = [0, 0]
         guard unsafe pipe(&ends) == 0 else { return nil }
@@ -30,12 +32,12 @@ final class InheritedPipe {
         close(readEnd)
     }
 
-    /// Call it when COMMAND has started.
+    /// Closes this process's copy of the write end. Call this after the command has started.
     func closeWriteEnd() {
         if let end = writeEnd.take() { close(end) }
     }
 
-    /// Whether no process has the write end any more.
+    /// Whether all processes have closed the write end.
     var isAtEnd: Bool {
         var entry = pollfd(fd: readEnd, events: Int16(POLLIN), revents: 0)
         _ = unsafe poll(&entry, 1, 0)

@@ -1,22 +1,25 @@
 import RedlockHost
 import RedlockPlatform
 
-/// Ctrl-Z, `fg` and the hand-over of the terminal.
+/// Implements shell job control for `redlock run`: Ctrl-Z, `fg`, and passing the terminal to the command.
 ///
-/// A shell expects this program to be suspended when the command is, but a suspended program renews no lock. So all descendants
-/// are suspended first, and they continue only if enough of the lease is left. Otherwise they are killed.
+/// When the command is suspended, the shell expects this program to be suspended too. But a suspended program cannot
+/// renew the lock. So this program suspends all descendants before it suspends itself. When it resumes, it continues
+/// them if enough of the lease is left, and otherwise kills them.
 @MainThread
 final class JobControl {
-    /// The time from SIGTSTP to SIGSTOP, for processes that do not stop by themselves. An inner `redlock run` must be done
-    /// before the outer one stops it.
+    /// The time that processes get to suspend themselves after SIGTSTP, before they are sent SIGSTOP. A nested
+    /// `redlock run` uses half the time of the outer one, so that it can suspend its descendants before it is stopped
+    /// itself.
     private static let stopTime = Duration.milliseconds(800 >> HeldLocks.inherited.depth)
 
     private let descendants: Descendants
     private let terminal: ControllingTerminal
-    /// Whether less than the grace period is left of the lease, so that the command could not handle a SIGTERM under the lock.
+    /// Whether the lease has less time left than the grace period, so that the command must be killed at once. Always
+    /// false if `--grace` allows the command to outlast the lock.
     private let isOutOfTime: () -> Bool
     private let kill: () -> Void
-    /// This program has received SIGTSTP, and waits until the command is suspended.
+    /// Whether this program has received SIGTSTP and is waiting for the command to suspend.
     private var isSuspendWanted = false
 
     init(
@@ -29,7 +32,7 @@ final class JobControl {
         self.kill = kill
     }
 
-    /// Handles SIGTSTP while the command runs. The command decides whether to stop.
+    /// Forwards SIGTSTP to the running command, which decides whether to suspend itself.
     func askCommandToSuspend() {
         isSuspendWanted = true
         try? descendants.command.signalGroup(SIGTSTP)
@@ -43,27 +46,32 @@ final class JobControl {
         try? descendants.signal(SIGCONT, to: .all)
     }
 
-    /// If the command wants the terminal and this program's group has it, the command gets it. If job control has suspended the
-    /// command, this program is suspended too.
+    /// Called when the command has been suspended.
+    ///
+    /// - If the command needs the terminal and this program is in the foreground, gives the terminal to the command.
+    /// - Otherwise, if the cause is shell job control (such as Ctrl-Z), suspends this program too.
     func commandWasSuspended(by signal: Int32) {
         let group = descendants.command.id
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
         if wantsTerminal, terminal.isInForeground { return terminal.give(to: group) }
         let hasTerminal = terminal.belongs(to: group)
-        // Some programs react to SIGTSTP by stopping themselves with SIGSTOP. Otherwise a user sent the SIGSTOP; then
-        // the holder's work is not done, and the lock is kept.
+        // If someone suspended the command by hand with SIGSTOP, this program keeps running and holds the lock, because
+        // the work is unfinished. But a SIGSTOP in the foreground counts as shell job control, because some programs
+        // handle Ctrl-Z by sending themselves SIGSTOP.
         let isJobControl = wantsTerminal || signal == SIGTSTP || hasTerminal
         guard terminal.exists || isSuspendWanted, isJobControl else { return }
         isSuspendWanted = false
         guard suspendDescendants() else { return }
         terminal.takeBack(from: group)
-        // An outer `redlock run` may have the terminal, and hands it to a group that is stopped for it.
+        // If the command needs the terminal, a nested `redlock run` has to ask the outer one for it. To ask, it
+        // suspends its own process group with SIGTTIN or SIGTTOU, whichever suspended the command.
         let asksOuter = wantsTerminal && HeldLocks.inherited.depth > 0
         let hasStopped = ProcessStart.stop(withGroup: hasTerminal || asksOuter, by: asksOuter ? signal : SIGTSTP)
         killIfOutOfTime()
         if hasTerminal { terminal.give(to: group) }
-        // If no shell could continue this program, the kernel has not stopped it. In that case do not continue a
-        // command that waits for the terminal: it would be stopped again at once.
+        // Continue the descendants, unless the command still cannot get the terminal that it needs: the kernel would
+        // only suspend it again. That happens when no shell controls this program. The attempt to suspend this program
+        // has then failed, and the program is still in the background.
         if hasStopped || !wantsTerminal { try? descendants.signal(SIGCONT, to: .all) }
     }
 
@@ -76,12 +84,15 @@ final class JobControl {
         if isOutOfTime(), hasWork() { kill() }
     }
 
-    /// Returns false if that is not permitted, or if the descendants have ended or were killed.
+    /// Suspends the command and all descendants. Returns false if signalling them is not permitted, or if they have
+    /// exited or were killed.
     private func suspendDescendants() -> Bool {
         do {
-            // A member may have to stop processes of another group first, as an inner `redlock run` does.
+            // Send SIGTSTP before SIGSTOP, because a descendant such as an inner `redlock run` may first have to
+            // suspend another process group.
             try descendants.signal(SIGTSTP, to: .all)
-            // Nothing else runs on this thread meanwhile, so the wait ends before the lock expires.
+            // This wait blocks the main thread, which therefore cannot react to a lost lock. So stop waiting before the
+            // lock expires.
             let deadline = ContinuousClock.now + Self.stopTime
             while .now < deadline, !isOutOfTime(),
                 descendants.members().contains(where: { !$0.isStopped && !$0.hasEnded })

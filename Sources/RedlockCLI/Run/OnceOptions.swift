@@ -4,27 +4,30 @@ import RedlockIO
 import RedlockJobs
 import RedlockPlatform
 
-/// The arguments of `redlock run` for a command that runs once for a run, on one of many machines.
+/// The arguments of `redlock run` for a job that must run only once across many machines: `--once`, `--every` and
+/// `--schedule`.
 struct OnceOptions: Sendable {
     let run: ScheduledRun
     let timetable: Timetable?
-    /// When this process was started.
+    /// The wall-clock time at which this process started.
     private let startTime = Redlock.Timestamp.now
-    /// How long the nodes remember the run; nil for the default.
+    /// The time for which the nodes remember the run (`--once-for`); nil for the default.
     let retention: Duration?
     let isRerun: Bool
     private(set) var policy = JobPolicy()
-    /// Whether to exit with 0 if the run is done or skipped, or is a scheduled run that is running elsewhere.
+    /// `--once-ok`: whether to exit with 0 when the command is not started because the run is already done or is
+    /// skipped. With a schedule, the exit code is also 0 if another process is working on the run.
     let succeedsIfSkipped: Bool
-    /// Whether the wait lasts for as long as another process works on this run.
+    /// Whether to keep waiting, with no time limit, while another process is working on the same run.
     let awaitsOtherAttempts: Bool
 
-    /// The options that name a run.
+    /// The names of the options that identify the run. At most one of them may be given.
     static let names = ["once", "every", "schedule"]
-    /// A scheduler starts its job within this time, even if it has to pull an image first.
+    /// The longest normal delay between a run's due time and the start of this process. Leaves time for the scheduler
+    /// to pull a container image.
     private static let usualDelay = Duration.seconds(600)
 
-    /// The machines of a fleet start one run within this time of each other.
+    /// The longest time by which one machine is expected to start a run later than another machine.
     private static let usualSpread = Duration.seconds(3_600)
 
     static let options: [Option] = [
@@ -42,7 +45,7 @@ struct OnceOptions: Sendable {
         .init("starting-deadline", value: .text("TIME"), help: "skip a run that is more than TIME late (none)"),
     ]
 
-    /// Nil if the arguments have no run.
+    /// Parses the options. Returns nil if none of `--once`, `--every` and `--schedule` is given.
     init?(_ arguments: Arguments) throws(UsageError) {
         try Self.checkCombinations(arguments)
         guard let name = Self.names.first(where: arguments.has), let text = arguments.value(name) else { return nil }
@@ -71,7 +74,8 @@ struct OnceOptions: Sendable {
 
     var allowsRetries: Bool { timetable != nil && !isRerun }
 
-    /// Says that this start is far from any due time, as when the scheduler has another time zone; nil if it is near one.
+    /// A warning that this process started long after the due time of `--schedule`; nil if it started on time. A late
+    /// start suggests that the scheduler uses a different time zone.
     var lateStartWarning: String? {
         guard case .cron(_, let zone) = timetable, let due = run.dueTime, !isRerun else { return nil }
         let delay = startTime - due
@@ -82,8 +86,8 @@ struct OnceOptions: Sendable {
             + "\(zone.name.excerpt()). If the scheduler uses a different zone, specify it with --time-zone"
     }
 
-    /// Whether a person may have started this process, and expects the command to run. A scheduler's other starts must stay silent,
-    /// because cron mails any output.
+    /// Guesses whether a person started this process, rather than a scheduler. Only a person is told that the run is
+    /// already done. Under cron, the message would cause a needless mail.
     func looksManual(after success: RunAttempt) -> Bool {
         let age = startTime - Redlock.Timestamp(millisecondsSince1970: success.endedAt ?? success.startedAt)
         return age > Self.usualSpread || lateStartWarning != nil || Console.errorsAreWatched

@@ -5,16 +5,17 @@ import RedlockIO
 import RedlockJobs
 import RedlockPlatform
 
-// `redlock run` with `--schedule`, `--every` or `--once`. RunDecisions.swift has the reasons for giving a run up.
+// `redlock run` with `--schedule`, `--every` or `--once`. The rules for giving up on a run are in RunDecisions.swift.
 
 extension RunCommand {
     /// The environment variables with the name of the run and the number of the attempt.
     nonisolated static let runVariable = "REDLOCK_RUN"
     private static let attemptVariable = "REDLOCK_ATTEMPT"
-    /// Even `--nonblock` waits this long, because the holder may be a process that only reads the job's record, or has yet to store
-    /// which run it has.
+    /// The minimum wait for the lock, even with `--nonblock`. A held lock does not prove that the run is in progress.
+    /// The wait gives the holder time to finish reading the job's record, or to record which run it is working on.
     private static let shortestWait = Duration.seconds(1)
-    /// How often in one wait a named run looks whether it is under way elsewhere. One look may fall into an outage, or between two attempts.
+    /// With `--once`, the number of checks during one wait for the lock. Each check asks whether another process is
+    /// working on the run. A single check could miss that process during an outage, or between two of its attempts.
     private static let looksPerWait = 3
     private static let delayAfterLook = Duration.milliseconds(100)
 
@@ -34,7 +35,8 @@ extension RunCommand {
                 if error.code == .heldByAnother, !once.isRerun, await skipsAfterWait(request, once: once) {
                     return .skipped(exitCode: 0)
                 }
-                // The exit code of a refusal would hide that the program has run.
+                // If an earlier attempt failed, return that failure instead of this lock error. The lock error's exit
+                // code would wrongly suggest that the command never ran.
                 guard let lastFailure else { throw error }
                 if error.code != .heldByAnother { log.givingUp(request.run, reason: error.description) }
                 return lastFailure
@@ -61,7 +63,8 @@ extension RunCommand {
         }
     }
 
-    /// Says what has become of a run whose wait has ended behind another holder. Returns whether to exit with 0.
+    /// Handles a timeout while another process holds the lock. Reports the state of the run, and returns true if the
+    /// program should skip the run and exit with 0.
     private func skipsAfterWait(_ request: JobRequest, once: OnceOptions) async -> Bool {
         let status = try? await redlock.jobStatus(of: options.resource)
         let wait = ExpiredWait(
@@ -76,8 +79,11 @@ extension RunCommand {
         return once.succeedsIfSkipped
     }
 
-    /// Waits for the lock, and begins an attempt if one is due. A scheduled run stops waiting when the next one is due, because that has a
-    /// process of its own. Without an explicit wait, the wait of a named run begins again whenever another process is seen to work on it.
+    /// Waits for the lock, and begins an attempt if one is due.
+    ///
+    /// - With a schedule, the wait ends when the next run is due, because the scheduler then starts a new process.
+    /// - With `--once`, the wait continues as long as another process is working on the same run. `--wait` and
+    ///   `--nonblock` turn this off.
     private func begin(_ request: inout JobRequest, within wait: Duration, once: OnceOptions) async throws -> RunStart<
         Lease
     > {
@@ -102,13 +108,13 @@ extension RunCommand {
                     }
                 }
                 guard .now < end else { throw error }
-                // Some refusals come at once.
+                // Sleep to avoid a busy loop, because some refusals are returned immediately.
                 await MainThread.sleep(until: .now + Self.delayAfterLook)
             }
         }
     }
 
-    /// Says why no attempt begins. Throws if none is left.
+    /// Prints why no attempt is started. Throws instead if the run has no attempts left.
     private func report(_ reason: RunRequest.Reason, for run: ScheduledRun, once: OnceOptions) throws {
         switch reason {
         case .gaveUp(let last):

@@ -15,16 +15,17 @@ struct RunCommand {
         run: { await run(try RunOptions($0)) })
 
     enum Outcome {
-        /// The command has run. With an error, the lock was lost, or the nodes have not recorded the success.
+        /// The command ran. The error is non-nil if the lock was lost, or if the nodes did not record the success.
         case ran(ChildRunner.End, RedlockError?)
         case notStarted(any Error)
-        /// The run is another machine's, or it is too late for it.
+        /// The command was not started. The run is already done, is in progress in another process, or has missed its
+        /// starting deadline.
         case skipped(exitCode: Int32)
     }
 
-    /// The environment variable with the name of the resource. Several have a line each.
+    /// The environment variable with the resource name. Multiple names are separated by newlines.
     private static let resourceVariable = "REDLOCK_RESOURCE"
-    /// The environment variable with the number of the permit, with `--permits`.
+    /// The environment variable with the permit number. Set only with `--permits`.
     private static let permitVariable = "REDLOCK_PERMIT"
 
     let options: RunOptions
@@ -78,8 +79,8 @@ struct RunCommand {
         }
     }
 
-    /// Acquires the lock, runs the command, and releases the lock. If the lease expires right before the start, it is acquired again,
-    /// until the same deadline.
+    /// Acquires the lock, runs the command, and releases the lock. If the lease expires just before the command starts,
+    /// acquires the lock again within the original deadline.
     private func runUnderLock() async throws -> Outcome {
         let deadline = redlock.deadline(after: options.wait)
         while true {
@@ -97,8 +98,10 @@ struct RunCommand {
         }
     }
 
-    /// - Parameter variables: For the command's environment, as `NAME=value`.
-    /// - Throws: The same as ``ChildRunner/run(under:environment:)``.
+    /// Runs the command under `lease`, with environment variables that describe the lock.
+    ///
+    /// - Parameter variables: Additional environment variables, as `NAME=value`.
+    /// - Throws: The errors of ``ChildRunner/run(under:environment:)``.
     func execute(under lease: Lease, adding variables: [String] = []) async throws -> ChildRunner.End {
         let renewals = MainThread.start {
             await log.watchRenewals(ttl: options.ttl, maximumHold: options.configuration.maximumHold)
@@ -114,9 +117,10 @@ struct RunCommand {
         return try await runner.run(under: lease, environment: environment)
     }
 
-    /// Returns the loss of the lease, if there was one.
+    /// Releases the lock. Returns the error if the lease was lost while the command ran, otherwise nil.
     private func release(_ lease: Lease, after verdict: Verdict) async -> RedlockError? {
-        // Only the release depends on this, so it need not come at the start of the command.
+        // Make the release respect the minimum hold time (`--at-least`). Despite its name, `beginWork` can be called
+        // after the work, because it affects only the release.
         lease.beginWork(options.kind)
         let watch = options.minimumHold != nil ? watchRelease(exit: verdict.exit) : nil
         defer { watch?.cancel() }
@@ -124,14 +128,21 @@ struct RunCommand {
         return lossWhileSuspended(verdict)
     }
 
-    /// Why the command was stopped although the client has noted no loss; nil if it was not stopped.
+    /// Returns a "lock lost" error if the verdict is `lost`, otherwise nil.
+    ///
+    /// This program kills a suspended command when the lease has expired or nearly expired. The client may not report
+    /// that as a loss, so the error is created here.
     func lossWhileSuspended(_ verdict: Verdict) -> RedlockError? {
         guard verdict == .lost else { return nil }
         return RedlockError(
             .lost, "the lease expired or nearly expired while the command was suspended", resource: options.resource)
     }
 
-    /// Prints a line if the nodes take long to store a minimum hold or a run's result, and ends the program if it is asked to end.
+    /// Starts a task that watches the final write to the nodes, which stores the minimum hold (`--at-least`) or the
+    /// run's result.
+    ///
+    /// If the write is slow, the task prints a warning. If a signal has asked this program to stop, the task
+    /// terminates the program with status `exit` instead of waiting longer.
     func watchRelease(exit: Exit) -> Task<Void, any Error> {
         MainThread.start {
             for round in 0... {
@@ -167,7 +178,7 @@ extension RunCommand {
         }
     }
 
-    /// Says why the exit status is not the command's own.
+    /// Prints an explanation if the command exited with 0 but `redlock` reports the run as incomplete.
     private func explain(_ verdict: Verdict) {
         switch verdict {
         case .unconfirmed(let signal):
@@ -195,7 +206,8 @@ extension RunCommand {
             log.failure("\(error)", code: "failed")
             return ExitCode.system
         }
-        // With `--conflict-exit-code 0` a conflict is no failure, so cron must not send a mail about it.
+        // With `--conflict-exit-code 0`, a held lock is not a failure. Print nothing, because cron would mail any
+        // output.
         if error.code == .heldByAnother, options.conflictExitCode == 0, log.format == .quiet { return 0 }
         let hint = error.code == .heldByAnother ? parent.map(\.hint) : nil
         log.failure(error.description, code: error.code.rawValue, hint: hint ?? log.hint(for: error.code))

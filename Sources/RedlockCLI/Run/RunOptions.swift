@@ -11,17 +11,17 @@ struct RunOptions: Sendable {
     /// The exit code if another client holds the lock.
     let conflictExitCode: Int32
     let format: EventLog.Format
-    /// The name as it was given, or several.
+    /// The resource to lock, without the key prefix. May consist of several resource names.
     let resource: Resource
-    /// The run for which the command runs once; nil if it always runs.
+    /// The settings of `--once`, `--every` or `--schedule`; nil if none of these options is given.
     let once: OnceOptions?
-    /// How long the lock is held at least; nil for no minimum.
+    /// The minimum time to hold the lock (`--at-least`); nil for no minimum.
     let minimumHold: Duration?
-    /// Shared, or one of several permits.
+    /// The lock kind for `--shared` or `--permits`; nil for an exclusive lock.
     private let sharing: LockKind<Lease>?
     let command: [[UInt8]]
     let rules: Supervisor.Rules
-    /// Whether the grace period lasts beyond the lock.
+    /// Whether `--grace` is so long that the command may still be running after the lock has expired.
     let mayOutlastLock: Bool
     let descriptors = InheritedDescriptors()
 
@@ -29,7 +29,7 @@ struct RunOptions: Sendable {
         if rules.isLeader, sharing == nil, resource.all.count == 1 { return .job }
         return sharing ?? minimumHold.map { .exclusive(holdingAtLeast: $0) } ?? .exclusive
     }
-    /// The keys on the nodes: the prefix and each name.
+    /// The keys on the nodes: each resource name with the key prefix prepended.
     var keys: [[UInt8]] { resource.all.map { configuration.keyPrefixBytes + $0.bytes } }
 
     static let options: [Option] =
@@ -82,7 +82,7 @@ struct RunOptions: Sendable {
             ),
         ]
 
-    /// The end of the help.
+    /// The text that follows the options in the help.
     static let notes = """
         TIME: seconds, or 500ms, 1.5m, 2h, 1d
         URL: redis[s]://[user:password@]host[:port][/db], redis+sentinel://a,b,c/NAME
@@ -91,7 +91,7 @@ struct RunOptions: Sendable {
           skipped, 126 or 127 not started
         """
 
-    /// The limits of `--max-hold`: from the library's shortest to thirty years.
+    /// The valid range of `--max-hold` and `--at-least`: from the library's minimum to thirty years.
     private static let holdLimits = Redlock.Configuration.shortestMaximumHold...ClientOptions.forever
 
     init(_ arguments: Arguments) throws(UsageError) {
@@ -105,7 +105,8 @@ struct RunOptions: Sendable {
         conflictExitCode = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
         configuration.maximumHold = try arguments.time("max-hold", Self.holdLimits)
-        // A loss is reported this long before the end of the lock.
+        // The client reports a lease as lost shortly before the lock expires, and `margin` is the time that is then
+        // left. The grace period defaults to `margin`, so that the command is killed by the time the lock expires.
         let margin = min(ttl, configuration.maximumHold ?? ttl) / 10
         let grace = try arguments.time("grace") ?? margin
         configuration.fencing = arguments.has("fencing")
@@ -123,7 +124,8 @@ struct RunOptions: Sendable {
                 "--conflict-exit-code 0 cannot be combined with --once, where exit code 0 means that the run is done; use another code"
             )
         }
-        // An outer `redlock run` would record exit code 0 as the success of its run.
+        // Whether exit code 0 will mark a job's run as done. This process may record that result itself, or an outer
+        // `redlock run` may record it.
         let isRecorded = once != nil || environmentVariable(RunCommand.runVariable) != nil
         rules = Supervisor.Rules(
             grace: grace, isLeader: isForever, releasesAtExit: arguments.has("release-at-exit"),
@@ -132,14 +134,14 @@ struct RunOptions: Sendable {
         nodes = try NodeOptions.list(arguments)
     }
 
-    /// The kind by which others can hold the lock too; nil if it is exclusive.
+    /// Parses `--shared` and `--permits`. Returns nil for an exclusive lock.
     private static func sharing(_ arguments: Arguments) throws(UsageError) -> LockKind<Lease>? {
         guard arguments.has("permits") else { return arguments.has("shared") ? .shared : nil }
         let count = try arguments.number("permits", LockKind<Lease>.permits, otherwise: 1)
         return .permit(of: count)
     }
 
-    /// Checks for options that exclude each other.
+    /// Throws if mutually exclusive options are combined.
     private static func checkCombinations(_ arguments: Arguments) throws(UsageError) {
         let isOnce = OnceOptions.names.contains(where: arguments.has)
         if isOnce, arguments.has("at-least") {
@@ -161,7 +163,7 @@ struct RunOptions: Sendable {
         }
     }
 
-    /// The words before the first `--` are resources, and those after it the command.
+    /// Splits the operands at the first `--` into the resources and the command.
     private static func resourceAndCommand(_ words: [[UInt8]]) throws(UsageError) -> (Resource, [[UInt8]]) {
         let separator = [UInt8]("--".utf8)
         guard let first = words.first, first != separator else {
@@ -172,7 +174,8 @@ struct RunOptions: Sendable {
             throw UsageError("unknown option \(next); use RESOURCE -- sh -c 'COMMAND'")
         }
         let resources = words.prefix { $0 != separator }
-        // A name cannot begin with a dash, because it would be an option in the first place.
+        // Options must come before the resources. So a later word that begins with a dash is reported as a misplaced
+        // option, instead of being used as a resource name.
         let stray = resources.dropFirst().first { $0.first == UInt8(ascii: "-") }
         guard resources.count < words.count, stray == nil else {
             let found = (stray ?? words.dropFirst().first).map {

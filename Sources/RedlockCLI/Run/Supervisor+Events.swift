@@ -4,15 +4,18 @@ import RedlockPlatform
 
 extension Supervisor {
     struct Rules: Sendable {
-        /// The time from SIGTERM to SIGKILL, unless a signal has requested the stop.
+        /// The grace period between SIGTERM and SIGKILL. If a signal requested the stop, this limit does not apply.
         var grace: Duration
-        /// `--forever`. The descendants of a leader do not outlive it, because they would hide its crash.
+        /// `--forever`: the command is a leader, a service that runs for as long as it holds the lock. When a leader
+        /// exits, its descendants are terminated. Otherwise the lock would stay held for them, which would hide the
+        /// leader's crash.
         var isLeader = false
-        /// `--release-at-exit`: descendants may work on without the lock.
+        /// `--release-at-exit`: the lock is released when the command exits, even if descendants are still running.
         var releasesAtExit = false
-        /// `--signal-all`: SIGTERM and SIGINT go to all descendants. Other signals do not, because a reload would kill workers.
+        /// `--signal-all`: SIGTERM and SIGINT are forwarded to all descendants. Other signals are not, because a reload
+        /// signal would kill worker processes.
         var signalsAll = false
-        /// Whether exit code 0 means that the command has completed its own work, even after a termination signal.
+        /// Whether exit code 0 counts as a success even if a termination signal arrived while the command was running.
         var trustsExitCode = true
     }
 
@@ -24,10 +27,10 @@ extension Supervisor {
         var isKey: Bool { isFromTerminal && TerminalKey.signals.contains(number) }
     }
 
-    /// What is still running of the command and its descendants.
+    /// The kind of processes that are still running, among the command and its descendants.
     enum Remains: Sendable {
         case nothing
-        /// Only processes that have detached themselves, as gpg-agent does.
+        /// Only daemons are left: processes that have detached themselves, as gpg-agent does.
         case daemons
         case work
     }
@@ -35,9 +38,10 @@ extension Supervisor {
     enum Event: Sendable {
         case started
         case received(Signal)
-        /// The command's own process has ended. `hadTerminal` is whether its group was in the foreground.
+        /// The command's main process has exited. `hadTerminal` is true if its process group was in the foreground.
         case exited(Exit, leaving: Remains, hadTerminal: Bool = false)
-        /// Comes at the time of each ``Action/check(at:)``, and regularly after the command has exited.
+        /// Reports which processes are still running. This event answers each ``Action/check(at:)``, and is also sent
+        /// periodically after the command has exited.
         case checked(Remains)
         case lockLost
         /// The command is suspended, and too little of the lease is left for a grace period.
@@ -48,12 +52,13 @@ extension Supervisor {
         /// Stop waiting for the lock.
         case endWait
         case forward(Int32, to: Recipients)
-        /// Send SIGTERM to each orphan that has had none.
+        /// Send SIGTERM to each orphan that has not received it yet.
         case terminateOrphans
         case terminateAll
         case killAll
         case check(at: ContinuousClock.Instant)
-        /// Die of this key in the end, whatever the verdict is.
+        /// Remember this terminal key (Ctrl-C or Ctrl-\). At the end, the program terminates itself with the key's
+        /// signal, regardless of the command's result.
         case keep(TerminalKey)
         case report(Delay)
     }
@@ -62,7 +67,7 @@ extension Supervisor {
         case command, orphans, group, all
     }
 
-    /// Why this program has not ended yet.
+    /// The reason why this program is still waiting, for the message to the user.
     enum Delay: Sendable {
         case commandStopping, descendantsWorking, descendantsStopping, gracePeriod
     }

@@ -1,13 +1,17 @@
 import RedlockPlatform
 
-/// Decides what happens to one run of the command. It has no effects: ``ChildRunner`` reports the events, and performs the actions.
+/// The state machine for one run of the command. It has no side effects: ``ChildRunner`` reports the events, and
+/// performs the actions.
 ///
-/// A program should behave under the lock as it does without it, and no work may go on after the lock. Three rules give both:
+/// The command should behave the same with and without the lock, and no work may continue after the lock is released or
+/// lost. Three rules ensure both:
 ///
-/// 1. A signal ends the wait for the lock. Later it goes only to the command, as under tini and Docker, because a program with
-///    workers stops them in its own order. When the command has exited, its orphans take its place.
-/// 2. The lock is held until the descendants have ended too. After a request to stop, each orphan gets one SIGTERM and takes its time.
-///    If the lock is lost or a leader exits by itself, all descendants get SIGTERM, and SIGKILL after the grace period.
+/// 1. A signal cancels the wait for the lock. Once the command runs, signals are forwarded only to the command, as
+///    under tini and Docker, because a command with workers stops them in its own order. After the command has exited,
+///    signals go to its orphans.
+/// 2. The lock is held until the descendants have exited too. After a stop request, each orphan gets one SIGTERM and
+///    unlimited time to exit. If the lock is lost, all descendants get SIGTERM, and SIGKILL after the grace
+///    period. With `--forever`, that also happens when the command exits by itself.
 /// 3. The run ends with one ``Verdict``, which is a success only if all of the work is complete.
 struct Supervisor {
     enum Phase {
@@ -18,36 +22,44 @@ struct Supervisor {
         case done(Verdict)
     }
 
-    /// How long a stop or the descendants may take before a line says so.
+    /// The delay before a message reports that the program is still waiting for the command to stop or for descendants
+    /// to exit.
     static let noticeDelay = Duration.seconds(3)
-    /// How long descendants may take to end by themselves. Helpers such as `tee` end when the command's exit closes their input.
+    /// The time that descendants get to exit by themselves after the command has exited. Helpers such as `tee` exit as
+    /// soon as their input is closed.
     static let settlingTime = Duration.milliseconds(500)
-    /// For how long SIGKILL is repeated. A process may fork just before the signal, and one that hangs in the kernel never ends.
+    /// The time limit for repeating SIGKILL. The signal is repeated because a process may fork just before it arrives.
+    /// The limit is needed because a process that hangs in the kernel never exits.
     static let killTimeout = Duration.seconds(3)
     static let terminationSignals = [SIGHUP, SIGINT, SIGQUIT, SIGTERM]
-    /// HUP and QUIT often have other meanings, such as a reload or a thread dump.
+    /// The signals that request a stop. SIGHUP and SIGQUIT are excluded, because they often mean something else, such
+    /// as a reload or a thread dump.
     private static let stopSignals = [SIGINT, SIGTERM]
-    /// A standby ignores these, because they ask a running service to reload, or to reopen its log.
+    /// The signals that `--forever` ignores while waiting for the lock, unless they come from the terminal. These
+    /// signals ask a running service to reload or to reopen its log.
     private static let serviceSignals = [SIGHUP, SIGUSR1, SIGUSR2, SIGALRM]
 
     let rules: Rules
     private(set) var phase = Phase.waiting
-    /// The signal that has asked this program to end. The command is not started after that.
+    /// The signal that asked this program to terminate, if any. Once this is set, the command is not started.
     private(set) var stopRequest: Int32?
-    /// Whether processes that the lock has covered were still running at the verdict, because SIGKILL has not ended them.
+    /// Whether any of the command's processes were still running at the end of the run, because SIGKILL did not
+    /// terminate them in time.
     private(set) var hasSurvivors = false
     private var received: Set<Signal> = []
     private var isLockLost = false
-    /// How this program ends in place of exit code 0, because it has signalled descendants that outlived the command.
+    /// The exit status to report instead of 0 when the work may be incomplete. Set if this program signals descendants
+    /// that are still running after the command has exited.
     private var cutShortExit: Exit?
     private var killTime: ContinuousClock.Instant?
-    /// When SIGKILL was first sent. It is later than `killTime` if this program was paused.
+    /// The time at which SIGKILL was first sent. This can be later than the planned `killTime`, if this program was
+    /// paused.
     private var firstKill: ContinuousClock.Instant?
     private var noticeTime: ContinuousClock.Instant?
 
     init(_ rules: Rules) { self.rules = rules }
 
-    /// Whether the command is due to start again, if there is a schedule or `--forever`.
+    /// Whether the command should be started again. Applies only with a schedule or `--forever`.
     var startsAgain: Bool {
         guard case .done(let verdict) = phase, stopRequest == nil else { return false }
         return verdict.startsAgain(asLeader: rules.isLeader)
@@ -70,7 +82,8 @@ struct Supervisor {
             return drain(remains, at: now) + dueActions(at: now)
         case .lockLost:
             guard needsLock else { return [] }
-            // A leader that has exited by itself must not start again.
+            // A leader (`--forever`) that has already exited by itself must not be restarted. So stop its descendants
+            // without setting `isLockLost`, which would cause a restart.
             if case .draining = phase, rules.isLeader { return beginGracePeriod(at: now) }
             isLockLost = true
             return beginGracePeriod(at: now)
@@ -88,7 +101,8 @@ extension Supervisor {
     private mutating func receive(_ signal: Signal, at now: ContinuousClock.Instant) -> [Action] {
         let forward = Action.forward(signal.number, to: recipients(of: signal))
         guard signal.number != SIGWINCH else { return needsLock ? [forward] : [] }
-        // Only a running command can handle a key.
+        // If no command is running to handle a key such as Ctrl-C, this program must later terminate itself with the
+        // key's signal. The `keep` action records the key for that purpose.
         let keep: [Action] = signal.isKey ? [.keep(TerminalKey(number: signal.number, missedThisGroup: false))] : []
         received.insert(signal)
         switch phase {
@@ -104,13 +118,15 @@ extension Supervisor {
         case .running:
             guard stopRequest == nil, Self.stopSignals.contains(signal.number) else { return [forward] }
             stopRequest = signal.number
-            // An interactive program takes Ctrl-C for part of its normal use.
+            // Print no "waiting for the command to stop" message after Ctrl-C, because interactive programs handle that
+            // key as normal input.
             guard !signal.isKey else { return [forward] }
             noticeTime = now + Self.noticeDelay
             return [forward, .check(at: now + Self.noticeDelay)]
         case .draining(_, let remains, _):
             if signal.isKey || Self.stopSignals.contains(signal.number) { stopRequest = signal.number }
-            // No exit code shows whether the signal kills an orphan.
+            // The forwarded signal may interrupt the remaining descendants. This program cannot tell whether they still
+            // finish their work, so mark the work as incomplete.
             if remains != .nothing { cutShortExit = .signal(signal.number) }
             return keep + [forward]
         }
@@ -121,18 +137,21 @@ extension Supervisor {
     }
 
     private func recipients(of signal: Signal) -> Recipients {
-        // Without this program, the terminal would signal the command's whole group.
+        // Forward terminal signals to the command's whole process group, as the terminal would do without `redlock`.
         if signal.isFromTerminal { return .group }
         if rules.signalsAll, Self.stopSignals.contains(signal.number) { return .all }
         return if case .running = phase { .command } else { .orphans }
     }
 
-    /// The key that has killed the command, if any. While the command has the terminal, this program does not receive the keys.
+    /// Returns the terminal key (Ctrl-C or Ctrl-\) that killed the command, if any. A command in the foreground
+    /// receives the key's signal instead of this program. In that case, the key is inferred from the command's exit
+    /// status.
     private func key(thatCaused exit: Exit, hadTerminal: Bool) -> TerminalKey? {
         guard case .signal(let number) = exit, TerminalKey.signals.contains(number) else { return nil }
         let hasSeenKey = received.contains(Signal(number: number, isFromTerminal: true))
         let wasSentByProcess = hasReceived(number) && !hasSeenKey
-        // Some commands turn TERM into INT.
+        // A command can die of SIGINT or SIGQUIT without any key press. For example, some commands handle SIGTERM by
+        // killing themselves with SIGINT.
         let hasOtherCause = wasSentByProcess || hasReceived(SIGTERM) || isLockLost
         guard hadTerminal ? !hasOtherCause : hasSeenKey else { return nil }
         return TerminalKey(number: number, missedThisGroup: hadTerminal)
@@ -144,14 +163,15 @@ extension Supervisor {
 // MARK: - Descendants
 
 extension Supervisor {
-    /// Whether any process runs that the lock covers.
+    /// Whether any process is still running for which the lock must be held.
     private var needsLock: Bool {
         switch phase {
         case .waiting, .done, .draining(_, .nothing, _): return false
         case .running: return true
         case .draining(let exit, let remains, _):
             if rules.isLeader || isLockLost || stopRequest != nil { return true }
-            // After a failure, what looks like daemons may be the workers of a crashed parent.
+            // Normally the lock is not held for daemons. After a failed command it is, because the workers of a crashed
+            // command can look like daemons.
             return !rules.releasesAtExit && (remains == .work || exit != .code(0))
         }
     }
@@ -159,7 +179,7 @@ extension Supervisor {
     private mutating func drain(_ remains: Remains, at now: ContinuousClock.Instant) -> [Action] {
         guard case .draining(let exit, _, let exitTime) = phase else { return [] }
         phase = .draining(exit, remains, since: exitTime)
-        // Any signal that has ended the command was a request to stop.
+        // If the command died of a signal that this program also received, treat that signal as a stop request.
         if let fatal = received.first(where: { ExitCode.signal($0.number) == exit.shellCode }) {
             stopRequest = fatal.number
         }
@@ -168,7 +188,8 @@ extension Supervisor {
             phase = .done(verdict(for: exit))
             return []
         }
-        // With `--signal-all`, the descendants may be dying of the request.
+        // Descendants normally get `settlingTime` to finish their work. Skip that wait if `--signal-all` has already
+        // sent them the stop signal: an exit during the wait would look like finished work.
         let wereSignalled = rules.signalsAll && stopRequest != nil
         guard wereSignalled || exitTime + Self.settlingTime <= now else { return [] }
         if let stopRequest {
@@ -176,7 +197,8 @@ extension Supervisor {
             return [.terminateOrphans]
         }
         guard rules.isLeader else { return remains == .daemons ? [.terminateOrphans] : [] }
-        // Nobody has asked for this stop, and systemd would call a death by SIGTERM clean.
+        // The leader has exited, and its descendants are about to be terminated. Nobody requested this, so report a
+        // failure. Use exit code 128 + SIGTERM, because systemd treats a real death by SIGTERM as a clean stop.
         cutShortExit = .code(ExitCode.signal(SIGTERM))
         return beginGracePeriod(at: now)
     }
@@ -187,7 +209,8 @@ extension Supervisor {
         return [.terminateAll, .check(at: now + rules.grace)]
     }
 
-    /// A leader never gives up, because its next run must not start beside the processes of this one.
+    /// Whether to give up on processes that have survived SIGKILL for `killTimeout`. Always false with `--forever`,
+    /// because the command must not restart while its old processes are still running.
     private func hasGivenUpKilling(at now: ContinuousClock.Instant) -> Bool {
         guard let firstKill, !rules.isLeader else { return false }
         return firstKill + Self.killTimeout <= now
@@ -195,7 +218,8 @@ extension Supervisor {
 
     private mutating func dueActions(at now: ContinuousClock.Instant) -> [Action] {
         var actions: [Action] = []
-        // This includes the last check, which may be the first after the grace period if this program was paused.
+        // Once the grace period is over, every check sends SIGKILL, including the check that ends the run. If this
+        // program was paused, that last check may be the only chance to send the signal.
         if let killTime, killTime <= now {
             firstKill = firstKill ?? now
             actions.append(.killAll)
@@ -228,7 +252,9 @@ extension Supervisor {
         case .signal(let number) where hasReceived(number):
             return .interrupted(exit)
         default:
-            // When the kernel kills a process for its memory, systemd sends SIGTERM to the rest of the unit.
+            // Treat death by SIGKILL as a failure, even if this program received SIGTERM. That SIGTERM may only be a
+            // consequence: when the OOM killer kills the command, systemd sends SIGTERM to the service's other
+            // processes.
             let wasKilled = exit.shellCode == ExitCode.signal(SIGKILL)
             guard interruption == nil || wasKilled else { return .interrupted(.code(exit.shellCode)) }
             return .failed(exitCode: exit.shellCode)

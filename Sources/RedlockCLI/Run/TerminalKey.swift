@@ -1,31 +1,37 @@
 import CRedlockProcess
 import RedlockPlatform
 
-/// Ctrl-C or Ctrl-\. The key is meant to end everything that the terminal started, such as a script in a loop.
+/// A terminal key that sends a signal: Ctrl-C or Ctrl-\. The user expects the key to terminate everything started from
+/// the terminal, including a script that runs `redlock` in a loop.
 struct TerminalKey: Hashable, Sendable {
     static let signals = [SIGINT, SIGQUIT]
 
-    /// The key that killed the command, or came while no command ran. The program dies of it at its end, because a shell
-    /// takes any exit code for a sign that the key was handled, and goes on with its script.
+    /// The terminal key (Ctrl-C or Ctrl-\) that killed the command, or was pressed while no command was running.
+    ///
+    /// If a key is set, this program ends by killing itself with the key's signal. After a normal exit, the calling
+    /// shell would assume that the key was handled, and would continue its script.
     @MainThread private(set) static var unhandled: TerminalKey?
 
     let number: Int32
-    /// Whether only the command's group got the signal, because it had the terminal instead of this program's group.
+    /// Whether the key's signal went to the command's process group instead of this program's group. This happens when
+    /// the command is in the foreground.
     let missedThisGroup: Bool
 
-    /// Makes the program die of the signal at its end, if it is the first key.
+    /// Remembers this key, so that the program dies of its signal instead of exiting. Only the first key is remembered.
     @MainThread
     func keep() { Self.unhandled = Self.unhandled ?? self }
 
     func endProgram() -> Never {
-        // This process still blocks the signal, so `kill` does not end it yet.
+        // Pass the signal on to this process group. This process survives the `kill`, because it still blocks the
+        // signal.
         if missedThisGroup { kill(0, number) }
         cprocess_die_of(number)
     }
 }
 
 extension ReceivedSignal {
-    /// Whether it is a ``TerminalKey``, or may be one that an outer `redlock run` passed on.
+    /// Whether the signal was caused by Ctrl-C or Ctrl-\. Also true for a SIGINT or SIGQUIT from an outer
+    /// `redlock run`, because that process may be forwarding such a key press.
     var isKey: Bool {
         TerminalKey.signals.contains(number) && (isFromTerminal || HeldLocks.inherited.hasHolder(sender))
     }

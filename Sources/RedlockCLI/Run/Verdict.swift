@@ -1,6 +1,6 @@
 import RedlockJobs
 
-/// How a process ends.
+/// The exit status of a process: an exit code, or the signal that killed the process.
 enum Exit: Hashable, Sendable {
     case code(Int32)
     case signal(Int32)
@@ -14,7 +14,8 @@ enum Exit: Hashable, Sendable {
     }
 }
 
-/// What has become of the work of a command. The exit status, the job record and the next start all follow from this.
+/// The final result of the command's work. Determines the exit status, the outcome in the job record, and whether the
+/// command starts again.
 enum Verdict: Hashable, Sendable {
     case succeeded
     case failed(exitCode: Int32)
@@ -22,7 +23,8 @@ enum Verdict: Hashable, Sendable {
     case interrupted(Exit)
     /// The command exited with 0 after a termination signal, so it may have stopped half-way.
     case unconfirmed(signal: Int32)
-    /// The command exited with 0, but this program had to signal the processes that it left running.
+    /// The command exited with 0, but the work may be incomplete: some of its descendants were still running, and this
+    /// program had to signal them.
     case cutShort(Exit)
     /// The work was stopped because the lock was lost.
     case lost
@@ -37,7 +39,7 @@ enum Verdict: Hashable, Sendable {
         }
     }
 
-    /// The outcome for the job record. Only a failure costs an attempt.
+    /// Returns the outcome to store in the job record. Only `failed` outcomes count toward the attempt limit.
     func outcome(lossReason: String) -> RunAttempt.Outcome {
         switch self {
         case .succeeded: .succeeded
@@ -47,8 +49,9 @@ enum Verdict: Hashable, Sendable {
         }
     }
 
-    /// A scheduled run is retried after any failed attempt. A leader starts again only after a lost lock: systemd or Kubernetes must see
-    /// every other end.
+    /// Whether the command should be started again. A scheduled run is retried after any failed attempt. A leader
+    /// (`--forever`) is restarted only after a lost lock. Any other exit of a leader must be reported to systemd or
+    /// Kubernetes.
     func startsAgain(asLeader isLeader: Bool) -> Bool {
         switch self {
         case .lost: true
