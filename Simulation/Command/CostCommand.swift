@@ -1,7 +1,7 @@
 import RedlockCommandSupport
 import RedlockSimulation
 
-/// `cost`: the protections must not turn everyday faults into outages.
+/// `cost`: checks that the protections (the quarantine and the clock watch) do not turn everyday faults into outages.
 enum CostCommand {
     static let subcommand = Subcommand(
         "cost", summary: "compares everyday faults with and without the protections",

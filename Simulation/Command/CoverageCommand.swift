@@ -1,7 +1,8 @@
 import RedlockCommandSupport
 import RedlockSimulation
 
-/// `coverage`: a check that never runs under the shipped defaults says nothing about the product.
+/// `coverage`: checks that runs with the default settings exercise every invariant. An invariant that only other
+/// settings exercise proves nothing about the library as it ships.
 enum CoverageCommand {
     static let subcommand = Subcommand(
         "coverage", operands: "[FILE...]", summary: "checks that the default settings exercise every invariant",

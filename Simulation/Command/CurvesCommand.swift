@@ -1,7 +1,7 @@
 import RedlockCommandSupport
 import RedlockSimulation
 
-/// `curves`: a slightly larger fault must not turn into a lasting outage.
+/// `curves`: simulates faults of growing size, to check that a slightly larger fault does not cause a lasting outage.
 enum CurvesCommand {
     private static let page = "docs/comparison.md"
 

@@ -2,9 +2,11 @@ import RedlockCommandSupport
 import RedlockPlatform
 import RedlockSimulation
 
-/// The lines of a description: those of the file that the command names, and then its options.
+/// The lines of a run description: first the lines of the file given on the command line, then the command-line
+/// options.
 ///
-/// An option replaces what the file says about the same setting. Faults add up. What the file expects holds only for the file as it is.
+/// An option overrides the same setting in the file, but faults from both are combined. The file's `expect` lines are
+/// checked only if no option changes the run.
 struct DescriptionLines {
     private(set) var lines: [RunDescription.Line]
     private let file: String?
@@ -69,7 +71,8 @@ struct DescriptionLines {
         }
     }
 
-    /// Many mistakes show only when all lines are combined. So this searches for the shortest beginning of the file that has the mistake.
+    /// Many mistakes show only when all lines are combined. So this searches for the shortest beginning of the file
+    /// that has the mistake.
     private func lineNumber(of error: UsageError) -> Int? {
         guard causes(error, linesOfFile: own.count) else { return nil }
         var right = 0

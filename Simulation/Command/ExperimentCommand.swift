@@ -3,7 +3,7 @@ import RedlockLive
 import RedlockPlatform
 import RedlockSimulation
 
-/// `experiment`: runs a description many times for each value of one or two settings.
+/// `experiment`: simulates a run description many times for each value of one or two settings.
 enum ExperimentCommand {
     private static let axesAndSeeds = [
         Option(

@@ -1,7 +1,7 @@
 import RedlockCommandSupport
 import RedlockSimulation
 
-/// `explore`: tries every set of a few deviations in small runs.
+/// `explore`: tries every combination of a few deviations (such as a delay, a reset or a restart) in small runs.
 enum ExploreCommand {
     static let subcommand = Subcommand(
         "explore", operands: "[NAME...]", summary: "tries a fault at every message of a few small runs",

@@ -43,7 +43,8 @@ enum File {
         }
     }
 
-    /// Standard output or error, if the path leads there. Opening it again would truncate a log to which it is redirected.
+    /// Standard output or error, if the path leads there. Opening it again would truncate a log to which it is
+    /// redirected.
     private static func standardStream(at path: String) -> Int32? {
         var file = stat()
         var stream = stat()

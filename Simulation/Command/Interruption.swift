@@ -1,7 +1,8 @@
 import RedlockPlatform
 import Synchronization
 
-/// Whether a signal asked the program to end (Ctrl-C, SIGTERM, SIGHUP). A second signal ends it at once.
+/// Tracks whether the program has received SIGINT (Ctrl-C), SIGTERM or SIGHUP. On a second signal, the program exits
+/// immediately.
 enum Interruption {
     private static let count = Atomic<Int>(0)
 

@@ -1,9 +1,9 @@
 import RedlockLive
 import RedlockSimulation
 
-/// The exit code of one run, whether it is simulated or real, alone or one of several.
+/// Decides the exit code of one simulated or live run, whether the command has one run or several.
 ///
-/// A run with `expect` lines is judged by them, and any other run by its outcome.
+/// A run with `expect` lines is judged by those expectations. Any other run is judged by its outcome.
 struct Judgement {
     private(set) var code: ExitCode
     /// Why the code is not 0, one line each.

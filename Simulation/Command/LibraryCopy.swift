@@ -3,7 +3,8 @@ import RedlockHost
 import RedlockPlatform
 import RedlockSimulation
 
-/// A changed copy of the core and of the node model, and the programs that are built with it. No deliberate bug touches Sources.
+/// A patched copy of the core and the node model, and the programs built from the copy. Mutants are applied to this
+/// copy, so that Sources never contains a deliberate bug.
 struct LibraryCopy {
     struct Source {
         let module: String
@@ -55,7 +56,8 @@ struct LibraryCopy {
         throw File.Failure(description: "could not build the mutants:\n" + errors.joined(separator: "\n"))
     }
 
-    /// Unless this program has the patches of the mutants: builds a simulator that has them, and runs this command line in it.
+    /// Unless this program has the patches of the mutants: builds a simulator that has them, and runs this command line
+    /// in it.
     static func requirePatches() throws {
         guard !Mutant.arePatchesCompiled else { return }
         let copy = try LibraryCopy(in: ".build-mutants")

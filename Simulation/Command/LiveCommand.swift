@@ -4,7 +4,7 @@ import RedlockLive
 import RedlockPlatform
 import RedlockSimulation
 
-/// `live`: runs a schedule on real servers and real processes.
+/// `live`: runs a fault schedule on real servers and real client processes.
 enum LiveCommand {
     static let subcommand = Subcommand(
         "live", operands: "[FILE...]", summary: "runs the same description on real servers, in real time",

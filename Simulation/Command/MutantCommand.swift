@@ -1,7 +1,7 @@
 import RedlockCommandSupport
 import RedlockSimulation
 
-/// `mutants`: breaks one rule at a time, and requires that the simulation notices.
+/// `mutants`: breaks one rule of the library at a time, and checks that the simulator detects each bug.
 enum MutantCommand {
     static let subcommand = Subcommand(
         "mutants", operands: "[NAME...]", summary: "breaks one rule at a time, and checks that this is noticed",

@@ -2,12 +2,12 @@ import RedlockCommandSupport
 import RedlockPlatform
 import Synchronization
 
-/// Hands out numbers to threads, one thread for each job, and shows the progress on a terminal.
+/// Runs numbered work items on several threads (`--jobs`), and shows the progress on a terminal.
 enum Parallel {
     static let cores = max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
 
-    /// Calls `work` for every number below `count`, until it throws or returns false. Each job has its own total; at the end, the
-    /// totals are added up.
+    /// Calls `work` for every number below `count`, until it throws or returns false. Each thread has its own total; at
+    /// the end, the totals are added up.
     static func run<Total: Sendable>(
         count: Int, of noun: String, jobs: Int, start: Total,
         work: @escaping @Sendable (Int, inout Total) throws -> Bool, add: (inout Total, Total) -> Void

@@ -2,7 +2,7 @@ import RedlockCommandSupport
 internal import RedlockJSON
 import RedlockSimulation
 
-/// `run`: simulates one description.
+/// `run`: simulates one run description, and reports the result.
 enum RunCommand {
     static let outputs: [Option] = [Option.html, .json, .trace, .saveFile].under("Output")
 

@@ -1,7 +1,7 @@
 import RedlockCommandSupport
 import RedlockSimulation
 
-/// `shrink`: reduces a run in which something went wrong.
+/// `shrink`: reduces a failing run to a smaller run that still shows the failure.
 enum ShrinkCommand {
     private static let runOptions = RunDescription.options.filter { $0.name != "expect" }
 

@@ -2,7 +2,7 @@ import RedlockCommandSupport
 internal import RedlockJSON
 import RedlockSimulation
 
-/// The result of a sweep, for people and for machines.
+/// Formats the result of a sweep (one description run with many seeds) as text and as JSON.
 struct SweepReport {
     let description: RunDescription
     let totals: SweepTotals

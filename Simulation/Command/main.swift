@@ -4,7 +4,7 @@ import RedlockPlatform
 import RedlockSimulation
 
 do {
-    // A live run starts this program for each client. The word is not a subcommand for people.
+    // A live run starts this program again for each client process, with a hidden first argument that is not for users.
     if CommandLine.arguments.dropFirst().first == ClientProcess.verb {
         try await ClientProcess.run(CommandLine.arguments.dropFirst(2).first ?? "")
         exit(ExitCode.asExpected.rawValue)

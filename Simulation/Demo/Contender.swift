@@ -1,7 +1,8 @@
 import Redlock
 import RedlockServers
 
-/// One client of the lock. Like another process, it has its own connections and its own view of the nodes.
+/// One client of the lock in the demo. Like a separate process, each client has its own connections and its own view of
+/// the nodes.
 struct Contender: Sendable {
     let name: String
     let redlock: Redlock

@@ -3,7 +3,7 @@ import RedlockCommandSupport
 import RedlockPlatform
 import RedlockServers
 
-/// The demo: two contenders, five nodes, and nodes that die and come back.
+/// The demo: two clients compete for a lock on five nodes, while nodes are killed and restarted.
 @main
 struct Demo {
     static let resource: Resource = "demo:invoice-42"

@@ -14,7 +14,8 @@
 enum { REDLOCK_SYNCED_FILES = 16 };
 
 typedef struct {
-    // Of the wall clock, from the machine's: `offset + (monotonic - base) * rate`. The sequence is odd while it is written.
+    // Of the wall clock, from the machine's: `offset + (monotonic - base) * rate`. The sequence is odd while it is
+    // written.
     uint64_t sequence;
     int64_t offset_ns;
     int64_t rate_ppb;

@@ -2,8 +2,8 @@ internal import RedlockCore
 internal import RedlockIO
 internal import RedlockRedis
 
-/// A client of a server on this machine, for preparing and checking its state: a ``BlockingConnection`` that takes any
-/// command, and answers of any size.
+/// A blocking client for setting up and inspecting a Redis server on this machine. The client wraps a
+/// ``BlockingConnection``, and accepts any command and replies of any size.
 package final class BlockingClient {
     /// An answer in Redis' own terms.
     package enum Answer: Hashable, Sendable {

@@ -1,9 +1,10 @@
 internal import RedlockPlatform
 
-/// Free ports of the loopback interface, which stay free while their server is down.
+/// Allocates free loopback ports that stay free while their server is down.
 ///
-/// Linux gives ports from 32768 on to any connection, so these are lower. Processes that use this type never get the same
-/// port: each claims whole blocks, by binding the first port of a block for UDP until it ends.
+/// Linux assigns ports from 32768 upward to outgoing connections, so this type uses lower ports. Two processes that use
+/// this type never get the same port: each process reserves whole blocks of ports, by keeping the first port of a block
+/// bound for UDP until the process exits.
 package enum FreePorts {
     /// A server in cluster mode also takes the port that is 10,000 higher.
     private static let range: Range<UInt16> = 10_000..<20_000

@@ -1,8 +1,8 @@
 internal import RedlockHost
 internal import RedlockPlatform
 
-/// Independent redis-servers on free ports of the loopback interface, with their data in a temporary folder. They end
-/// and the folder is removed at the latest when this process ends.
+/// Independent redis-server processes on free loopback ports, with their data in a temporary folder. The servers are
+/// stopped and the folder is removed when this process exits, if not earlier.
 package final class LocalCluster: Sendable {
     private static let startAttempts = 5
 
@@ -22,8 +22,8 @@ package final class LocalCluster: Sendable {
     ///
     /// - Parameters:
     ///   - options: More arguments for every redis-server.
-    ///   - tls: Makes the settings for an additional TLS port on each server. Gets the cluster's folder, for certificates. Nil for
-    ///     plain ports alone.
+    ///   - tls: Makes the settings for an additional TLS port on each server. Gets the cluster's folder, for
+    ///     certificates. Nil for plain ports alone.
     package init(
         nodes count: Int = 5, persistence: LocalNode.Persistence = .everyWrite, options: [String] = [],
         launcher: [String] = [],

@@ -3,10 +3,10 @@ internal import RedlockHost
 internal import RedlockPlatform
 import RedlockRedis
 
-/// A real redis-server process on this machine, with a folder of its own.
+/// A real redis-server process on this machine, with its own data folder.
 ///
-/// Tests and the demo use it to simulate failures of servers. It is `Sendable`, but a node must be used by one caller
-/// at a time.
+/// Tests and the demo use this class to simulate server failures. The class is `Sendable`, but only one caller at a
+/// time may use a node.
 package final class LocalNode: Sendable {
     package enum Persistence: Sendable {
         /// The data does not survive the process.

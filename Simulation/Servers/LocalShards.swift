@@ -70,7 +70,8 @@ package final class LocalShards: Sendable {
 
     /// Moves the slot of a key to another primary, key by key, as `redis-cli --cluster reshard` does.
     ///
-    /// - Returns: A function that ends the move. Until it is called, the keys are on a server that does not own their slot.
+    /// - Returns: A function that ends the move. Until it is called, the keys are on a server that does not own their
+    ///   slot.
     package func beginToMove(slotOf key: String) throws -> @Sendable () -> Void {
         let source = try owner(of: key)
         let primaries = primaries

@@ -1,11 +1,11 @@
 package import RedlockHost
 internal import RedlockPlatform
 
-/// Ensures that no server and no folder outlives this process, however it ends.
+/// Ensures that no server and no folder outlives this process, even after a crash.
 ///
-/// A small shell waits at the other end of a socket. This process reports each server process that starts or ends to
-/// it. The socket closes when the shell is dismissed or this process ends. Then the shell kills the remaining
-/// processes and their groups by process id, and removes the folder.
+/// A small shell script reads from a socket, over which this process reports each server process that starts or exits.
+/// The socket closes when ``dismiss()`` is called or this process exits. The shell then kills the remaining processes
+/// and their process groups by ID, and removes the folder.
 package final class Reaper: Sendable {
     private static let script = """
         living=' '

@@ -1,9 +1,9 @@
 internal import RedlockPlatform
 
-/// Standard input, read from its descriptor.
+/// Reads standard input directly from its file descriptor.
 ///
-/// It does not use `readLine`, which holds the lock of C's `stdin` while it waits. `exit` of glibc 2.41 waits for
-/// that lock, so a program with a thread in `readLine` never ends.
+/// This type avoids `readLine`, which holds the lock of C's `stdin` while it waits. In glibc 2.41, `exit` waits for
+/// that lock, so a program with a thread in `readLine` never exits.
 package enum StandardInput {
     /// Returns the next line without its newline; nil at the end of the input. Blocks the calling thread.
     ///

@@ -1,7 +1,7 @@
 internal import RedlockHost
 internal import RedlockPlatform
 
-/// A temporary folder. It is deleted with its content when its owner is released.
+/// A temporary folder, which is deleted with its contents when this object is deallocated.
 package final class TemporaryFolder: Sendable {
     package struct Failure: Error, CustomStringConvertible {
         package let description: String

@@ -1,15 +1,20 @@
 import RedlockCore
 
-// Everything that the checker excuses, in the order of docs/guarantees.md.
+// This file has all the rules by which the checker excuses a violation, in the order of docs/guarantees.md. An excused
+// violation is outside the guarantee, and is not a bug.
 //
-// The rule: *a fault excuses a violation only with evidence that the fault caused it.* For a second holder, the evidence is a key of
-// that very lease which a node had promised to keep, and gave to that very competitor; see ``Promise``. The validity of a lease and
-// the quarantine have invariants of their own, which nothing excuses.
+// The rule: *a fault excuses a violation only with evidence that the fault caused it.* For a second holder, the
+// evidence is a key of the first holder's lease that a node had promised to keep, but granted to the second holder (the
+// *competitor*); see ``Promise``. The validity of a lease and the quarantine have their own invariants, whose
+// violations are never excused.
 
-/// What the guarantees assume. The simulator neither moves an address to an unrelated server nor lets nodes lie, so those two
-/// assumptions of docs/guarantees.md have no case.
+/// An assumption on which the guarantees depend.
+///
+/// Two documented assumptions have no case, because the simulator never breaks them: that nodes give no false answers
+/// (docs/guarantees.md), and that an address does not move to an unrelated server ("The primary check" in
+/// docs/internals/algorithm.md).
 package enum Assumption: String, Hashable, Sendable, CaseIterable {
-    // One holder at a time
+    // Assumptions behind the guarantee "One holder at a time" in docs/guarantees.md.
     case clockRates = "bounded-drift"
     case clockSteps = "no-clock-jump"
     case memory = "keys-kept"
@@ -18,16 +23,16 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case listedReplica = "replica-listed"
     case oneNodeList = "same-nodes"
     case bootClocks = "client-clock-runs"
-    // A holder learns of a loss in advance
+    // The assumption behind the guarantee "A holder learns of a loss in advance".
     case promptWrites = "no-pause-before-write"
-    // Restarts and failovers
+    // The assumption behind the guarantee for "Restarts and failovers".
     case reclaim = "reclaim-in-time"
-    // A job runs once
+    // The assumption behind the guarantee "A job runs once".
     case jobRecords = "job-records-kept"
-    // Fencing tokens rise
+    // The assumption behind the guarantee "Fencing tokens rise".
     case fencingCounters = "fencing-counters-kept"
 
-    /// What has happened if the assumption is broken, and what prevents it.
+    /// The text for reports: how the assumption was broken and, where possible, how to prevent that.
     package var breachDescription: String {
         switch self {
         case .clockRates: "Clock rates differed by more than the drift factor allows."
@@ -52,22 +57,24 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     }
 }
 
-/// Why a violation is no bug.
+/// The reason why a violation is not a bug: a broken assumption, with the evidence for it.
 package struct Excuse: Hashable, Sendable {
     package let assumption: Assumption
-    /// What happened to which keys, as a sentence without its full stop.
+    /// A sentence that describes what happened to which keys, without a final full stop.
     package let evidence: String
-    /// The grant that the guarantee does not cover.
+    /// The ID of the lease that the guarantee does not cover.
     let lease: Int
 }
 
-/// A broken assumption, and what shows it. The `deed` completes a sentence about the node.
+/// An assumption that was broken on one node. `deed` describes the evidence, and follows the node's name in a sentence,
+/// as in "node 1 lost the key of client 2".
 private typealias Breach = (assumption: Assumption, node: Int, deed: String)
 
 // MARK: - One holder at a time
 
 extension RunState {
-    /// Why two leases that exclude each other could both be granted. Every node that has granted both needs a cause.
+    /// Returns the excuse for two conflicting leases that were both granted, or nil if there is none. On every node
+    /// that granted both leases, a fault must explain the second grant.
     func excuse(forOverlapOf earlier: ObservedLease, with later: ObservedLease) -> Excuse? {
         if !options.views.isEmpty, clients[earlier.client].nodes != clients[later.client].nodes {
             let evidence = "\(earlier.holder) and \(later.holder) have different nodes"
@@ -78,7 +85,8 @@ extension RunState {
         }
         let grants = promises.doubleGrants(between: earlier.attempt, and: later.attempt)
         guard grants.allSatisfy({ $0.isByDeposed || hasCause($0.key) }) else { return nil }
-        // ``Validity`` limits for how long the votes of an old primary may count.
+        // A grant by an old primary after a failover is always excused here. ``Validity`` separately checks that
+        // clients stop counting the old primary's votes in time.
         let breaches = grants.compactMap { grant in
             grant.isByDeposed
                 ? (.onePrimary, grant.key.node, "had an old primary that granted to \(client: grant.key.competitor)")
@@ -88,7 +96,8 @@ extension RunState {
         return Excuse(breaches + earlierLosses(of: earlier, except: breaches.map(\.node)), for: earlier)
     }
 
-    /// The textbook lock never restores a key, so old losses add up until one more fault frees a quorum.
+    /// Returns a breach for each node outside `known` that also lacks the lease's key. The textbook lock never restores
+    /// a lost key, so losses accumulate until one more fault leaves a quorum without the key.
     private func earlierLosses(of lease: ObservedLease, except known: [Int]) -> [Breach] {
         nodes.indices.filter { !known.contains($0) && !hasKey(of: lease.attempt, on: $0, at: now) }.map { node in
             guard let loss = promises[lease.attempt, on: node].loss else {
@@ -100,8 +109,9 @@ extension RunState {
         }
     }
 
-    /// A live run shows no votes, and its readings of the keys may be a moment old. So any node may have voted for both leases, unless
-    /// the quarantine or a surviving key rules that out.
+    /// Returns the excuse for two overlapping leases in a run on real servers. Such a history contains no votes, and
+    /// its readings of the keys may be slightly stale. So the checker assumes that any node may have voted for both
+    /// leases, unless the quarantine or a surviving key rules that out.
     private func excuse(forLiveOverlapOf holder: ObservedLease, with competitor: ObservedLease) -> Excuse? {
         let client = clients[holder.client]
         let moment = min(competitor.grantedAt, holder.end - 1)
@@ -110,7 +120,8 @@ extension RunState {
         return Excuse(keys.compactMap(breach).filter { isExposed || $0.assumption != .reclaim }, for: holder)
     }
 
-    /// Why the competitor could have these nodes while the lease is valid. The keys that faults took must make the difference.
+    /// Returns the excuse for a valid lease whose key is missing on the `free` nodes, so that the competitor could
+    /// acquire the lock. Returns nil if the key would be missing on a quorum even without the faults.
     func excuse(forMarginOf lease: ObservedLease, without free: NodeSet, for competitor: Int, at moment: Int64)
         -> Excuse?
     {
@@ -121,8 +132,8 @@ extension RunState {
         return Excuse(taken.compactMap(breach), for: lease)
     }
 
-    /// Whether a fault explains the missing key: an assumption broke, the node is still quarantined, or its grant may not have reached the
-    /// holder. Only a broken assumption yields an excuse.
+    /// Whether a fault explains the missing key: an assumption was broken, the node is still quarantined, or the holder
+    /// may never have received the node's grant. Of these causes, only a broken assumption yields an ``Excuse``.
     private func hasCause(_ key: MissingKey) -> Bool {
         guard key.timeLeft > 0, key.promise.loss != nil else { return breach(behind: key) != nil }
         let delivery = key.promise.madeAt...key.promise.madeAt + options.releaseGrace
@@ -132,7 +143,7 @@ extension RunState {
         return mayBeUnknown || key.standing == .quarantined || breach(behind: key) != nil
     }
 
-    /// The broken assumption that let the competitor have this key.
+    /// Returns the broken assumption that explains why the competitor could set this key, or nil if there is none.
     private func breach(behind key: MissingKey) -> Breach? {
         guard key.timeLeft > 0 else { return nil }
         let subject = "the key of \(client: key.holder)"
@@ -159,7 +170,8 @@ extension RunState {
         return failedReclaim(of: key).map { (.reclaim, key.node, "\(loss), \($0)") }
     }
 
-    /// Whether a failover took the key, and the holder missed the time to reclaim because its old primary gave it no reason to dial.
+    /// Whether the key was lost in a failover, and the holder missed the deadline to reclaim it because the holder was
+    /// still connected to the old primary and had no reason to reconnect.
     private func staysWithOldPrimary(_ key: MissingKey) -> Bool {
         guard let deposal = nodes[key.node].deposal, key.promise.isByDeposed || key.promise.loss?.at == deposal.at,
             key.standing != .quarantined
@@ -169,14 +181,16 @@ extension RunState {
             && reconnectedAt > deposal.at + SimulationOptions.primaryCheckLifetime
     }
 
-    /// Whether the node hid its loss of data from the competitor, or a step of its clock has ended the quarantine early.
+    /// Whether the node hid its data loss from the competitor, or a forward jump of the node's clock ended the
+    /// quarantine early.
     private func isConcealed(_ key: MissingKey) -> Bool {
         guard let loss = key.dataLoss, key.standing != .quarantined else { return false }
         return loss.isHidden[key.competitor]
             || key.at - loss.noticedAt < key.quarantine && nodes[key.node].clockGain(since: loss.noticedAt) > 0
     }
 
-    /// The last fault that can have taken data from the node, in parentheses.
+    /// Describes the last fault that may have removed data from the node, in parentheses. Returns an empty string if
+    /// there was no such fault.
     private func fault(behindLossOn node: Int, at moment: Int64) -> String {
         let fault = faults.last {
             $0.at <= moment && ($0.kind == .breakLock || $0.kind.takesData && $0.nodes.contains(node))
@@ -188,12 +202,13 @@ extension RunState {
 // MARK: - A holder learns of a loss in advance
 
 extension RunState {
-    /// Why a write that leaves its process now may arrive after its lease.
+    /// Returns the excuse for a write that is being sent now and may arrive after its lease has ended: the network
+    /// delays the write, or the holder was paused. Returns nil if the write is on time.
     func excuse(forWriteOf lease: ObservedLease, plannedAt: Int64, isHeldUp: Bool) -> Excuse? {
         if isHeldUp {
             return Excuse(assumption: .promptWrites, evidence: "the network delayed the write", lease: lease.id)
         }
-        // A real process is never exactly on time.
+        // In a run on real servers, ignore delays of up to 5 ms, because a real process is never exactly on time.
         guard now - plannedAt > (evidence == .probes ? 5 * Format.millisecond : 0) else { return nil }
         let delay = "\(lease.holder) was paused, and sent its write \(Format.measured(now - plannedAt)) late"
         return Excuse(assumption: .promptWrites, evidence: delay, lease: lease.id)
@@ -203,7 +218,7 @@ extension RunState {
 // MARK: - Restarts and failovers
 
 extension RunState {
-    /// The nodes that lack the key of a lease, and whose grants the competitor may count.
+    /// Returns the nodes that lack the lease's key, and whose grants would count toward the competitor's quorum.
     func freeNodes(despite lease: ObservedLease, for competitor: Int, at moment: Int64) -> NodeSet {
         let all = clients[lease.client].nodes
         let lacking = all.filter {
@@ -216,19 +231,23 @@ extension RunState {
         return !hasVeto ? granting : granting.filter { standing(of: $0, for: competitor, at: moment) == .trusted }
     }
 
-    /// Whether the client is certain to get a vote from the node. After a fault, it needs time to connect again.
+    /// Whether the client is certain to receive a vote from the node. After a fault, this is false until the client has
+    /// had time to reconnect.
     func answers(_ node: Int, to client: Int, at moment: Int64) -> Bool {
         isQuiet(client, node: node, since: moment - options.reconnectBound)
             && self[client: client, node: node].quarantinedUntil < clients[client].time(at: moment)
             && standing(of: node, for: client, at: moment) != .quarantined && !mayHaveJumped(node, for: client)
     }
 
-    /// Why the holder could not restore a lost key before the competitor's quarantine ended; nil if it could have.
+    /// Describes why the holder could not restore a lost key before the competitor's quarantine ended. Returns nil if
+    /// the holder could have restored the key, if the node is still quarantined, or if the key was not lost in a
+    /// restart, a failover or a flush.
     private func failedReclaim(of key: MissingKey) -> String? {
         guard key.promise.loss?.cause == .restart, key.standing != .quarantined, let loss = key.dataLoss else {
             return nil
         }
-        // A live run does not show when clients noticed the loss, but the quarantine had ended by the competitor's grant.
+        // A run on real servers does not show when clients noticed the data loss. So use the latest possible end of the
+        // quarantine, which is the time of the competitor's grant.
         let end = max(loss.noticedAt + key.quarantine, evidence == .probes ? key.at : 0)
         return obstacle(toReclaiming: key, during: loss.noticedAt...end).map {
             "and the holder could not restore it before the quarantine ended at \(Format.measured(end)) (\($0))"
@@ -239,7 +258,8 @@ extension RunState {
         let delays = faults.filter { !$0.isSlight }.map {
             (fault: $0, length: $0.delay(between: key.holder, and: key.node, during: quarantine))
         }
-        // A holder has time to spare, so a slight delay is no reason.
+        // A reclaim has a time margin, so delays explain a missed reclaim only if they add up to a tenth of the
+        // quarantine.
         if delays.map(\.length).reduce(0, +) >= key.quarantine / 10,
             let worst = delays.max(by: { $0.length < $1.length })
         {
@@ -255,25 +275,27 @@ extension RunState {
 }
 
 extension Fault {
-    /// Whether it is what any network does on a bad day: a delay of up to 100 ms, or up to 2 % of loss.
+    /// Whether the fault is minor enough to occur in any network: a delay of up to 100 ms, or up to 2 % packet loss.
     var isSlight: Bool { kind == .delay && amount <= 100 * Format.millisecond || kind == .loss && amount <= 20 }
 
-    /// TCP backs off while it loses messages, so such a fault can last about twice as long for a connection.
+    /// Whether the fault can affect the client's connection to the node during `span`. A partition or packet loss
+    /// counts for twice its duration, because TCP backs off its retransmissions.
     func affects(_ client: Int, on node: Int, during span: ClosedRange<Int64>) -> Bool {
         let backoff = [.partition, .loss].contains(kind) ? duration : 0
         return span.overlaps(at...end + backoff) && (clients.isEmpty || clients.contains(client))
             && (nodes.isEmpty || nodes.contains(node))
     }
 
-    /// Roughly for how long the fault can keep the client from setting a key on the node, or from seeing that it has to.
+    /// Estimates for how long the fault can prevent the client from setting a key on the node, or from noticing that
+    /// the key is missing.
     fileprivate func delay(between client: Int, and node: Int, during span: ClosedRange<Int64>) -> Int64 {
         guard affects(client, on: node, during: span) else { return 0 }
         return switch kind {
         case .pauseClient, .suspend, .freeze, .pauseNode: min(end, span.upperBound) - max(at, span.lowerBound)
-        // These last beyond their end, until the next retry.
+        // The effect of these faults outlasts the fault itself, until the next retry.
         case .partition, .fail, .evict, .hideInfo, .garbleInfo: duration + Retransmission.first
         case .blockDials, .reset, .loss: Format.second
-        // To connect and to reclaim takes about ten messages.
+        // Connecting and reclaiming a key take about ten messages, and the fault delays each message.
         case .delay, .slow, .slowDisk: 10 * amount
         default: 0
         }
@@ -291,7 +313,8 @@ extension Fault.Kind {
 // MARK: - A job runs once
 
 extension RunState {
-    /// Why a holder did not find a record or a minimum hold. A quorum must lack it, and the nodes that lost it must make the difference.
+    /// Returns the excuse for a holder that did not find a job's record or a minimum hold. There is an excuse only if
+    /// the `lacking` nodes are a quorum, and would not be a quorum without the nodes that lost the data (`losers`).
     func excuse(for lease: ObservedLease, missing subject: String, on lacking: NodeSet, lostBy losers: NodeSet)
         -> Excuse?
     {
@@ -307,13 +330,14 @@ extension RunState {
 // MARK: - Fencing tokens rise
 
 extension RunState {
-    /// Why a lease's token is not above an earlier one. A node of every quorum knows the earlier token unless nodes have lost it, and a
-    /// client proposes at least what its wall clock reads.
+    /// Returns the excuse for a fencing token that is not higher than an earlier token. That normally takes two faults
+    /// together. Nodes must have lost the earlier token, because otherwise every quorum has a node that stores it. And
+    /// the client's wall clock must be behind that token, because a client proposes at least its wall-clock time.
     func excuse(forTokenOf lease: ObservedLease, notAbove earlier: ObservedLease, lostBy losers: NodeSet) -> Excuse? {
         if let excuse = excuse(forOverlapOf: earlier, with: lease), excuse.assumption == .oneNodeList { return excuse }
         let wall = lease.request.wall?.microseconds ?? clients[lease.client].wall.reading(at: lease.start) / 1_000
         guard let token = earlier.fencingToken, min(wall, Limits.fencingProposal) <= token else { return nil }
-        // A deposed primary lacks all tokens of its successor.
+        // An old primary that still answers after a failover lacks all tokens that the new primary has accepted.
         let deposed = clients[lease.client].nodes.filter {
             lease.attempt >= 0 && promises[lease.attempt, on: $0].isByDeposed
         }
@@ -325,7 +349,8 @@ extension RunState {
 }
 
 extension Excuse {
-    /// Nil without a breach.
+    /// Combines the breaches into one excuse, which names the assumption of the first breach. Returns nil if `breaches`
+    /// is empty.
     fileprivate init?(_ breaches: [Breach], for lease: ObservedLease) {
         guard let first = breaches.first else { return nil }
         let sentences = Dictionary(grouping: breaches, by: \.deed).map { deed, breaches in

@@ -1,18 +1,20 @@
 import RedlockCore
 
-/// Checks the history of a run. It has no access to the run itself, or to the state of the library.
+/// Checks the history of a run for violated guarantees. The checker has no access to the run itself, or to the state of
+/// the library.
 ///
-/// A ``RunState`` follows the history. Each invariant is a ``Monitor`` with private state, in the folder Invariants. A violation is a bug
-/// unless Assumptions.swift finds an ``Excuse`` for it.
+/// Each record of the history updates a ``RunState``. Each invariant is a ``Monitor`` with private state, in the folder
+/// Invariants. A violation is a bug unless a rule in Assumptions.swift finds an ``Excuse`` for it.
 package struct Checker: Sendable {
-    /// How much of a run the history shows.
+    /// The level of detail in the history of a run.
     package enum Evidence: Sendable {
-        /// What each node executed, and when.
+        /// A simulated run: the history has every command that each node executed, with its time.
         case everything
-        /// The reports of clients, the owner IDs on the wire, and periodic readings of the nodes' keys.
+        /// A run on real servers: the history has only the clients' reports, the owner IDs seen on the network, and
+        /// periodic readings of the nodes' keys.
         case probes
 
-        /// The longest time from an event to its record, in nanoseconds.
+        /// The maximum delay between an event and its entry in the history, in nanoseconds.
         var delay: Int64 { self == .probes ? 100 * Format.millisecond : 0 }
     }
 
@@ -20,13 +22,14 @@ package struct Checker: Sendable {
     private var run: RunState
     private var monitors: [any Monitor]
     private let trafficReaders: [Int]
-    /// The deadline of each monitor, and a time that is not after any of them.
+    /// The deadline of each monitor. `deadline` caches a lower bound on all of them.
     private var deadlines: [Int64]
     private var deadline: Int64 = 0
 
     package init(_ schedule: FaultSchedule, evidence: Evidence = .everything, tracing: Bool = false) {
         run = RunState(schedule, evidence: evidence)
-        // A user may describe a network or a load under which no lock can be quick. Deadlines hold even then.
+        // Skip the progress checks under a user-defined workload, whose network or load may be too slow for any lock.
+        // The deadlines of requests are still checked.
         let judgesProgress = schedule.options.load == nil
         findings = Findings(judgesProgress: judgesProgress, lock: schedule.options.lock, tracing: tracing)
         var all: [any Monitor] = [
@@ -47,7 +50,7 @@ package struct Checker: Sendable {
             ]
             if schedule.isCalm { all += [ArrivalOrder(), NoIdleLock(), OneWinner()] }
         }
-        // Another lock is judged only by what its holders did.
+        // For a lock implementation other than this library, check only the behaviour of the holders.
         if schedule.options.lock != .library { all = [MutualExclusion(), TimelyWrites(), Meter(schedule)] }
         if tracing { all.append(LeaseTracer()) }
         monitors = all
@@ -55,7 +58,7 @@ package struct Checker: Sendable {
         trafficReaders = all.indices.filter { all[$0].readsTraffic }
     }
 
-    /// Takes the next record. Records must come in order of time.
+    /// Processes the next record of the history. Records must be passed in chronological order.
     package mutating func take(_ record: HistoryRecord) {
         advance(to: record.at)
         notify(.before(record.what), isTraffic: record.what.isTraffic)
@@ -69,7 +72,7 @@ package struct Checker: Sendable {
         notify(.end)
     }
 
-    /// Returns what was added to the trace since the last call.
+    /// Removes and returns the trace records that were added since the last call.
     package mutating func takeTrace() -> [TraceRecord] { findings.takeTrace() }
 
     private mutating func advance(to time: Int64) {
@@ -104,7 +107,8 @@ package struct Checker: Sendable {
 }
 
 extension Monitor {
-    /// Observes the event, and returns the new deadline. Reading that from an `any Monitor` would copy the monitor.
+    /// Passes the event to the monitor, and returns the monitor's new deadline. One call does both, because reading
+    /// `deadline` through an `any Monitor` would copy the monitor.
     fileprivate mutating func step(_ event: MonitorEvent, in run: RunState, findings: inout Findings) -> Int64 {
         observe(event, in: run, findings: &findings)
         return deadline

@@ -1,4 +1,5 @@
-/// Situations that a sweep should reach. A situation that it never reaches is reported.
+/// A situation that a sweep (a series of random runs) should reach at least once. The sweep reports the situations that
+/// it never reached.
 package enum Mark: Int, Hashable, Sendable, CaseIterable {
     case quorumExactly
     case allNodesGranted
@@ -83,7 +84,7 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
     }
 }
 
-/// A set of marks.
+/// The set of ``Mark``s that a run or a sweep has reached.
 package struct Marks: Hashable, Sendable {
     private var bits: UInt64 = 0
 
@@ -93,13 +94,14 @@ package struct Marks: Hashable, Sendable {
     mutating func formUnion(_ other: Marks) { bits |= other.bits }
     package func contains(_ mark: Mark) -> Bool { bits & (1 << UInt64(mark.rawValue)) != 0 }
 
-    /// The situations that a sweep of this profile should have reached, but did not.
+    /// Returns the situations that a sweep with this fault profile should have reached, but did not.
     package func missing(in profile: Profile) -> [Mark] {
         Mark.allCases.filter { mark in
             switch mark {
-            // That profile has few kinds of faults.
+            // The `restarts` profile has few kinds of faults, so no mark is required of it.
             case _ where contains(mark) || profile == .restarts: false
-            // As long as nodes keep their keys, a quorum of them cannot lose a valid key.
+            // Do not expect this mark in the `tolerated` profile. Its nodes keep their keys, so a quorum cannot lose a
+            // valid key.
             case .lossByTaken: profile != .tolerated
             case .evicted: profile.forgets
             default: true

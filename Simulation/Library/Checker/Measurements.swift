@@ -1,28 +1,31 @@
-/// What the users of the lock experienced in a run, whoever is to blame. Times are in nanoseconds.
+/// Statistics of a run as the users of the lock experienced it, whether a bug or a fault was the cause. Times are in
+/// nanoseconds.
 package struct Measurements: Sendable {
-    /// Each time that two clients had valid, conflicting leases.
+    /// The periods in which two clients had valid, conflicting leases.
     package var overlaps: [ClosedRange<Int64>] = []
-    /// The lock of each of the ``overlaps``.
+    /// The resource of each entry in ``overlaps``, in the same order.
     package var overlapResources: [Int] = []
-    /// Writes that the resource accepted after a later holder had got the lock or, with fencing, had written.
+    /// The number of writes that the protected resource accepted after a later holder had acquired the lock. With
+    /// fencing tokens, a write is stale only after a later holder has written.
     package var staleWrites = 0
-    /// Writes that the resource refused because of their fencing token.
+    /// The number of writes that the protected resource rejected because of an old fencing token.
     package var fencedWrites = 0
-    /// The grants that ended before their work did: by a loss, by their expiry, or with their process.
+    /// The IDs of the leases that ended before their work was done, because they were lost, they expired, or their
+    /// process ended.
     var lostGrants: Set<Int> = []
     package var requests = 0
-    /// Requests that got no decision from a quorum, or that found all clients dead.
+    /// The number of requests that failed because no quorum could decide, or because all clients were down.
     package var failedRequests = 0
-    /// Requests that another holder kept out, or that their callers cancelled.
+    /// The number of requests that were refused because of another holder, or cancelled by their callers.
     package var declinedRequests = 0
-    /// The time from the arrival of the request to the grant, for each grant.
+    /// For each grant, the time from the arrival of the request to the grant.
     package var latencies: [Int64] = []
-    /// When each lease was valid.
+    /// The period in which each lease was valid.
     var leases: [ClosedRange<Int64>] = []
     var outage = OutageTimer()
 
     package var lostLocks: Int { lostGrants.count }
-    /// The requests that were still waiting at the end of the run, or at the death of their process.
+    /// The number of requests that were still waiting when the run ended or their process died.
     package var unansweredRequests: Int { requests - latencies.count - failedRequests - declinedRequests }
     package var longestWithoutGrant: Int64 { outage.longest }
 
@@ -39,28 +42,31 @@ package struct Measurements: Sendable {
         return total
     }
 
-    /// By the nearest rank; nil without a grant.
+    /// Returns a percentile of ``latencies`` by the nearest-rank method, or nil if there was no grant.
     package func latency(percentile: Int) -> Int64? {
         latencies.sorted().prefix((latencies.count * percentile + 99) / 100).last
     }
 }
 
-/// Finds the longest time without a grant.
+/// Measures the longest outage: the longest time for which clients could not acquire a lock.
 ///
-/// An outage begins when a client asks for a lock that no running client holds, and ends with the next grant. A gap in which
-/// nobody asks belongs to it only if the next request fails too. So a rare job does not make a short outage look long.
+/// An outage begins when a client requests a lock that no running client holds, and ends with the next grant. A gap
+/// without requests is part of the outage only if the next request fails too. This way, a job that runs rarely does not
+/// make a short outage look long.
 struct OutageTimer: Sendable {
     private(set) var longest: Int64 = 0
     private var length: Int64 = 0
-    /// The time in which nobody asked, since the last failure; nil if no request of this outage has failed.
+    /// The time without pending requests since the last failed request; nil if no request has failed in this outage.
     private var gap: Int64?
     private var isWanted = false
     private var updatedAt: Int64 = 0
 
-    /// Whether the longest outage has not ended, so that its length is only a lower bound.
+    /// Whether the longest outage is still in progress, so that its length is only a lower bound.
     var isUnfinished: Bool { length == longest && length >= Format.second }
 
-    /// - Parameter isWanted: Whether a client waits for a lock without a holder, from now on.
+    /// Adds the time since the last update to the outage, or to the gap if no client was waiting.
+    ///
+    /// - Parameter isWanted: Whether, from now on, a client is waiting for a lock that has no running holder.
     mutating func update(isWanted: Bool, at now: Int64) {
         if self.isWanted { length += now - updatedAt } else { gap? += now - updatedAt }
         longest = max(longest, length)

@@ -1,6 +1,7 @@
-/// Takes the ``Measurements`` of requests and leases, and notes the ``Mark``s that only the history shows.
+/// Collects the ``Measurements`` of requests and leases, and records the ``Mark``s that only the history shows.
 struct Meter: Monitor {
-    /// When the remaining requests of a workload with a rate arrive. They count even if no client gets to ask for their lock.
+    /// The arrival times of the remaining requests, if the workload has a request rate. An arrival counts as a request
+    /// even if no client is able to send it.
     private var arrivals: ArraySlice<Int64> = []
 
     init(_ schedule: FaultSchedule) {
@@ -41,12 +42,13 @@ extension Measurements {
             latencies.append(run.now - run.callers[caller].askedAt + run.callers[caller].request.delay)
         case .refused(let caller, _, _, let isFailure):
             if isFailure { failedRequests += 1 } else { declinedRequests += 1 }
-            // The key of a dead holder keeps requests out too.
+            // A refusal is part of an outage unless a running client holds the lock. This includes refusals caused by
+            // the key of a dead holder.
             if !run.hasRunningHolder(run.callers[caller].resource) { outage.recordFailure() }
         case .lost(let caller, _, _): if let lease = run.callers[caller].lease { lostGrants.insert(lease) }
         case .clientPaused(let client, _):
             updateOutage(in: run)
-            // A holder that resumes in time ends the outage, as a grant does.
+            // A paused holder that resumes while its lease is valid ends the outage, just as a grant does.
             if run.clients[client].isRunning, run.leases.open.contains(where: { $0.client == client }) {
                 outage.recordGrant()
             }

@@ -1,8 +1,9 @@
-/// Watches one property of a run. Monitors know nothing of each other, and cannot change the ``RunState``.
+/// Observes the events of a run to check or measure one property. Monitors are independent of each other, and cannot
+/// change the ``RunState``.
 protocol Monitor: Sendable {
-    /// Whether it needs the records of single commands and replies, which are most of a history.
+    /// Whether the monitor receives the records of individual commands and replies, which make up most of a history.
     var readsTraffic: Bool { get }
-    /// When it next wants ``MonitorEvent/deadline``.
+    /// The time at which the monitor should next receive a ``MonitorEvent/deadline`` event.
     var deadline: Int64 { get }
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings)
@@ -14,9 +15,9 @@ extension Monitor {
 }
 
 enum MonitorEvent {
-    /// A record that the ``RunState`` does not reflect yet.
+    /// A record of the history, before it is applied to the ``RunState``.
     case before(HistoryRecord.What)
-    /// The same record, once the state reflects it.
+    /// A record of the history, after it was applied to the ``RunState``.
     case after(HistoryRecord.What)
     case lease(Leases.Change)
     case deadline

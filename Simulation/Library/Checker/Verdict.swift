@@ -1,85 +1,94 @@
-/// The oracles that check a run. Each one checks one guarantee.
+/// A named check of one guarantee, under which violations are reported. The comment on each case describes a violation.
 package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// Two holders of one resource had valid leases at the same moment.
     case overlap
-    /// While a holder had a valid lease, a quorum of nodes was free for another client.
+    /// While a holder had a valid lease, a quorum of nodes could have granted the lock to another client.
     case quorumMargin = "quorum-margin"
     /// A lease was valid for longer than a quorum had promised to keep its key.
     case validity
-    /// A write of an earlier holder reached the resource after a later holder got the lock.
+    /// An earlier holder's write reached the protected resource after a later holder had acquired the lock.
     case staleWrite = "stale-write"
-    /// A fencing token was not higher than that of a grant made before this one was requested, or two grants had the
-    /// same token.
+    /// A lease had a fencing token that was not higher than an earlier lease's token, although it was requested after
+    /// the earlier lease was granted. Or two leases had the same token.
     case fencingOrder = "fencing-order"
-    /// A fencing token is higher than clocks and raises can explain: a bad counter was adopted.
+    /// A fencing token was too high to come from a wall clock or from raising a counter, so a client adopted a corrupt
+    /// counter.
     case fencingRange = "fencing-range"
-    /// The same as `fencingOrder` for two grants that were requested at the same time. Only two simultaneous holders
-    /// can cause it.
+    /// Fencing tokens were out of order, as in `fencingOrder`, but the two requests overlapped in time. This can happen
+    /// only if two clients hold the lock at once.
     case fencingOvertaken = "fencing-overtaken"
-    /// The protected resource accepted a write after one of a later holder, both with their tokens.
+    /// The protected resource accepted an earlier holder's write after a later holder's write, although both writes had
+    /// fencing tokens.
     case outOfOrderWrite = "out-of-order-write"
-    /// A command changed a key that was not its sender's, created one without asking for the lock, or set only some of its names.
+    /// A command changed another owner's key, a renewal created a key, or an acquire of several resources set only some
+    /// of the keys.
     case ownership
-    /// A repair was sent for a lease that is not held or was not extended, or with a key that outlives the lease's
-    /// other keys.
+    /// A client sent a repair for a lease that it did not hold or had failed to renew, or the repaired key would
+    /// outlive the lease's other keys.
     case repair
     /// An owner ID was used for two attempts.
     case ownerIDReuse = "owner-id-reuse"
-    /// A lease that had lapsed became valid again.
+    /// An expired lease became valid again.
     case resurrection
-    /// A caller got no answer, or two.
+    /// A caller received no answer, a late answer, two answers, or an answer that it had not asked for.
     case answers
-    /// A holder could know that no quorum has its key, and still relied on its lease.
+    /// A holder still relied on its lease, although it could have detected that no quorum had its key.
     case lossNotice = "loss-notice"
-    /// A client ignored that its wall clock had gained on its boot clock.
+    /// A client ignored that its wall clock had advanced more than its monotonic boot clock, a sign that its machine
+    /// may have been stopped.
     case clockGain = "clock-gain"
-    /// An event gave another time of waiting or of holding than a clock beside the process measured.
+    /// A client reported a wait, a hold or a pause whose duration did not match the checker's own measurement.
     case durations
-    /// A lease was valid beyond its maximum hold, or a request made too many attempts.
+    /// A maximum hold time was enforced too late or too early, a request made too many attempts, or a renewal shortened
+    /// a lease.
     case limits
-    /// A key outlived its attempt although its release could have been delivered.
+    /// A key remained on a node after its attempt had ended, although the release could have been delivered.
     case orphanKey = "orphan-key"
-    /// All faults are over, and still no client gets a lock that is wanted and free.
+    /// No client acquired a free lock that had waiters, although all faults had ended.
     case liveness
-    /// A resource was free and wanted, and no client tried to get it.
+    /// A lock was free and had waiters, but no waiter made an attempt.
     case lostWakeUp = "lost-wake-up"
-    /// Waiting clients ask again and again while nothing changes.
+    /// Waiters made too many attempts while the holder of the lock did not change.
     case polling
-    /// A resource was granted again before its minimum hold was over, or a minimum hold was left without its work.
+    /// A lock was granted again before its minimum hold had ended, or a holder left a minimum hold although its work
+    /// never started.
     case minimumHold = "minimum-hold"
-    /// A run of a job began again after its success was stored, or after its last attempt.
+    /// A run of a job started again after its success was stored, or after its last allowed attempt.
     case once
-    /// More clients held permits of a resource than it has.
+    /// A semaphore had more holders than permits.
     case permits
-    /// New readers were let in while a writer waited for long.
+    /// New readers acquired the lock ahead of a writer that had waited for a long time.
     case passing
-    /// A later caller of a process was served before an earlier one.
+    /// A caller was served before an earlier caller in the same process.
     case order
-    /// Without any fault, a caller was served before one of another process that had come earlier, and that it excludes.
+    /// In a run without faults, a caller was served before an earlier, conflicting caller in another process.
     case overtaking
-    /// Without any fault, the caller that has waited longest could have had the lock, and nobody got it.
+    /// In a run without faults, a lock stayed free although the longest-waiting caller could have acquired it.
     case idle
-    /// Without any fault, all contenders for a free lock were refused.
+    /// In a run without faults, all contenders for a free lock were refused.
     case winner
-    /// A caller was told that another client holds the lock, although no holder or waiter was in its way.
+    /// A caller was told that another client holds the lock, although there was no conflicting holder or waiter.
     case falseRefusal = "false-refusal"
-    /// A request was refused, or a lease was lost, although the nodes could have served all in time.
+    /// A request was refused, or a lease was lost, although the nodes could have served all requests in time.
     case load
-    /// An engine was due again and again and did nothing, or the run used too many steps. The run would not have
-    /// ended.
+    /// The run was stuck: an engine's timer fired repeatedly without any effect, the run exceeded its maximum number of
+    /// steps, or an engine's state was corrupt.
     case progress
-    /// A grant counted although its node was quarantined or recovering, or an attempt outlasted the quarantine.
+    /// A client counted a grant from a quarantined or recovering node when that was not allowed, or an attempt took
+    /// longer than the quarantine.
     case quarantine
     /// A grant depended on a recovering node, although another node had refused or could still answer.
     case veto
-    /// A holder lost its lock to restarts or failovers, although it could reach the nodes.
+    /// A holder lost its lock because of restarts or failovers, although it could reach the nodes.
     case retention
-    /// A node was quarantined without a reason, or a new process had to wait for longer than one quarantine.
+    /// A client warned about a node whose clock and keys were intact, or a new process had to wait for longer than one
+    /// quarantine.
     case recovery
-    /// Always fails, to show that a failure is reported.
+    /// A deliberate violation that tests whether failures are reported. The `canary` mutant, a test variant of the
+    /// library, causes it in every run.
     case canary
 
-    /// The place of the oracle in `allCases`.
+    /// The index of the oracle in `allCases`.
     var index: Int { Self.indices[self] ?? 0 }
 
     private static let indices = Dictionary(uniqueKeysWithValues: allCases.enumerated().map { ($1, $0) })
@@ -106,15 +115,17 @@ package struct Violation: Hashable, Sendable {
     package let message: String
     package let excuse: Excuse?
 
-    /// Whether this library has broken its guarantee. Another lock has promised nothing.
+    /// Whether the violation is a bug in this library. Always false for other lock implementations, to which our
+    /// guarantees do not apply.
     package let isBug: Bool
 }
 
 package enum Verdict: String, Hashable, Sendable, CaseIterable {
-    /// Every guarantee has held.
+    /// No guarantee was violated.
     case held
-    /// A guarantee was violated after an assumption was broken. This is no evidence against the library.
+    /// A guarantee was violated, but not by a bug in this library: an assumption was broken, or the run used another
+    /// lock implementation.
     case inconclusive = "outside-guarantee"
-    /// A guarantee was violated, and no assumption was broken.
+    /// A guarantee was violated, and no broken assumption explains the violation. This is a bug.
     case violated
 }

@@ -1,6 +1,7 @@
 import RedlockCore
 
-/// Assigns commands to attempts, for the history. Owner IDs are numbered by their first appearance.
+/// Identifies the attempt that a command belongs to, for the history. Each attempt has its own owner ID, and attempts
+/// are numbered in the order in which their owner IDs first appear.
 struct AttemptNumbers: Sendable {
     private let resources: Int
     /// The latest attempt of each client on each resource; -1 for none.

@@ -1,7 +1,7 @@
 import RedlockCore
 internal import RedlockNodeModel
 
-// Connections to nodes: dialling, sending, and what arrives.
+// The simulated clients' connections to nodes: dialling, sending and receiving.
 
 extension Clients {
     /// The place of a connection that the client has open.

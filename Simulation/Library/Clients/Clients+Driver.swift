@@ -1,8 +1,8 @@
 import RedlockCore
 
-// The driver of a simulated client. It does what Sources/Redlock/Driver does with sockets and Dispatch, but with
-// simulated connections and virtual time. Events go in, directives come out, and one timer is set for the engine's next
-// deadline.
+// The driver of a simulated client. The real driver (Sources/Redlock/Driver) uses sockets and Dispatch; this driver
+// uses simulated connections and virtual time. The driver passes events to the engine, carries out the engine's
+// directives, and sets one timer for the engine's next deadline.
 
 extension Clients {
     /// Starts the engine, and the workers.
@@ -131,7 +131,8 @@ extension Clients {
             timeline: &timeline)
     }
 
-    /// Ends the run because it would not end by itself, or an engine's state is broken. This is recorded even after another violation.
+    /// Ends the run because it would not end by itself, or an engine's state is broken. This is recorded even after
+    /// another violation.
     func endWithoutProgress(_ reason: String, timeline: inout Timeline) {
         let last = recent.words.isEmpty ? "none" : recent.words.joined(separator: "; ")
         timeline.record(.failure(.progress, "seed \(schedule.seed): \(reason). The last directives: \(last)"))

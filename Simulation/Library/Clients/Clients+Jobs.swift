@@ -1,7 +1,7 @@
 import RedlockCore
 import RedlockJobs
 
-// Jobs, and work with a minimum hold. For a job, this is the driver of the library's `JobMachine`.
+// Workers that run jobs, or work with a minimum hold. For jobs, this file drives the library's `JobMachine`.
 
 /// What a worker keeps while it holds the lock of a job.
 struct SimulatedJob: Sendable {
@@ -17,8 +17,8 @@ struct SimulatedJob: Sendable {
 }
 
 extension Clients {
-    /// Begins the work under a lease, unless it has begun. False if it never begins: the lease is lost, or it is one of every
-    /// seven that are stopped together with their grant.
+    /// Begins the work under a lease, unless it has begun. False if it never begins: the lease is lost, or it is one of
+    /// every seven that are stopped together with their grant.
     mutating func beginWork(_ worker: Int, network: inout Network, timeline: inout Timeline) -> Bool {
         guard !workers[worker].hasWorked, let session = workers[worker].session else { return true }
         guard options.scripted || !workers[worker].isLost && !workers[worker].requests.isMultiple(of: 7) else {
@@ -30,7 +30,8 @@ extension Clients {
         return true
     }
 
-    /// The job of a worker that has been granted its lock. A run is due every few TTLs, so several clients ask for each.
+    /// The job of a worker that has been granted its lock. A run is due every few TTLs, so several clients ask for
+    /// each.
     func job(of worker: Int, at time: Int64) -> SimulatedJob {
         let client = workers[worker].client
         let now = wallClock(of: client, at: time) / 1_000

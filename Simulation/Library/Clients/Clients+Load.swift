@@ -1,4 +1,4 @@
-// Workers that follow a ``Load``.
+// Workers that run a user-described workload (``Load``).
 
 extension Clients {
     mutating func awaitArrival(_ worker: Int, timeline: inout Timeline) {

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// What can happen to a process: it pauses, dies, shuts down and starts again, or its clocks are set.
+// Faults of a client process: pauses, crashes, shutdowns, restarts and clock changes.
 
 // MARK: - Pauses
 
@@ -183,8 +183,8 @@ extension Clients {
         restart(client, network: &network, timeline: &timeline)
     }
 
-    /// Replaces a short-lived process, unless it is paused or has a request, and plans its next end. Waiters that die are a fault
-    /// of their own, because each keeps its turn for a while.
+    /// Replaces a short-lived process, unless it is paused or has a request, and plans its next end. Waiters that die
+    /// are a fault of their own, because each keeps its turn for a while.
     mutating func endLifetime(_ client: Int, network: inout Network, timeline: inout Timeline) {
         timeline.add(.lifetimeOver, subject: client, at: timeline.now + options.processLifetime)
         let isBusy = workers.contains { $0.client == client && $0.phase != .thinking }

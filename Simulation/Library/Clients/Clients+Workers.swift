@@ -1,6 +1,7 @@
 import RedlockCore
 
-// The tasks of a client: lock, work, check, write, extend, unlock, think.
+// The workers (tasks) of a client. Each worker repeats a cycle: acquire a lock, work, check the lease, write, extend,
+// release, and stay idle ("think").
 
 extension Clients {
     /// Plans the worker's next step after a delay. An earlier plan is void.
@@ -119,8 +120,8 @@ extension Clients {
         feed(.acquire(session, asPassedOn(request)), to: client, network: &network, timeline: &timeline)
     }
 
-    /// The names that a worker wants of those that are locked together. In a script they are two neighbours, so that the wishes
-    /// of the workers form a ring.
+    /// Chooses the resources for a worker's request to lock several resources together. In a scripted run, each worker
+    /// chooses two adjacent resources, so that the workers' requests form a ring.
     private mutating func names(for worker: Int) -> [Int] {
         let together = options.together
         guard options.scripted else { return workers[worker].random.names(together) }

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// A write on its way to the protected resource.
+/// A lock holder's write that has not reached the protected resource yet.
 struct PendingWrite: Sendable {
     let worker: Int
     let grant: Int

@@ -1,15 +1,16 @@
 import RedlockCore
 internal import RedlockNodeModel
 
-/// The client processes. Each has an engine of the library, a driver around it, and workers: tasks that lock and unlock.
+/// The simulated client processes. Each process has the library's engine, a driver for the engine, and workers: tasks
+/// that acquire and release locks.
 ///
-/// - This file: what the processes consist of, and what their tasks do when it is their time.
-/// - `Clients+Workers.swift`: what workers ask for, and what they do with the answers.
-/// - `Clients+Load.swift`: the same for the workload that a user has described.
-/// - `Clients+Writes.swift`: what the holders of locks write.
-/// - `Clients+Driver.swift`: gives inputs to an engine, carries out its directives, and keeps its timer.
-/// - `Clients+Connections.swift`: connections to nodes, and what arrives over them.
-/// - `Clients+Processes.swift`: what can happen to a process: it pauses, dies, starts again, or its clock is set.
+/// - This file: the state of the processes, and the handling of their scheduled events.
+/// - `Clients+Workers.swift`: the workers' requests, and how workers handle the results.
+/// - `Clients+Load.swift`: workers that run a user-described workload.
+/// - `Clients+Writes.swift`: the lock holders' writes to the protected resource.
+/// - `Clients+Driver.swift`: passes inputs to an engine, carries out its directives, and sets its timer.
+/// - `Clients+Connections.swift`: connections to nodes, and the messages received from them.
+/// - `Clients+Processes.swift`: faults of a process: pauses, crashes, restarts and clock changes.
 struct Clients {
     var processes: [SimulatedClient] = []
     var workers: [Worker] = []

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// The last directives of all clients, oldest first.
+/// A ring buffer of the most recent directives from all clients' engines.
 struct RecentDirectives: Sendable {
     /// How many directives are kept.
     static let limit = 8

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// A client process: its engine, and the state that the engine itself does not know.
+/// A simulated client process: the engine, and the process state outside the engine, such as clocks and the timer.
 struct SimulatedClient {
     /// The monotonic clock, which counts suspend.
     var clock: Clock

@@ -1,6 +1,7 @@
 import RedlockCore
 
-/// A task in a client's process. It locks, works, writes, extends, unlocks, thinks, and starts again.
+/// A task in a client process. A worker repeats a cycle: acquire a lock, work, write, extend, release, and stay idle
+/// ("think").
 struct Worker: Sendable {
     enum Phase: Sendable {
         case thinking

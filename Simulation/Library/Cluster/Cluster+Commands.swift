@@ -1,7 +1,7 @@
 import RedlockCore
 internal import RedlockNodeModel
 
-// How a node executes a command, and whom it tells.
+// The execution of commands on a simulated node, and the notification of subscribers.
 
 extension Cluster {
     /// Executes a command that has arrived over a connection, and returns the answer.
@@ -110,7 +110,7 @@ extension Cluster {
         traceKey(node, resource: resource, timeline: &timeline)
     }
 
-    /// Whether the node has set some of several names, and not all.
+    /// Whether the node has set the keys of some, but not all, of the command's resources.
     private func isPartlySet(_ command: Command, on node: Int) -> Bool {
         guard command.mode == .several, command.isAcquire else { return false }
         let resources = SimulatedNode.resources(of: command)

@@ -1,7 +1,7 @@
 import RedlockCore
 internal import RedlockNodeModel
 
-// What a node says about itself, true or not.
+// The server info that a simulated node reports in handshakes and probes. A fault can make this information wrong.
 
 extension Cluster {
     /// Answers a probe, which has no key and does not change the node.

@@ -1,6 +1,6 @@
 internal import RedlockNodeModel
 
-// A node at its `maxmemory`: evictions and refusals.
+// Simulates a node that has reached `maxmemory`: the node evicts keys or rejects writes.
 
 extension Cluster {
     /// Puts a shortage of memory in force. The node evicts at once, if it runs.

@@ -1,7 +1,7 @@
 import RedlockCore
 internal import RedlockNodeModel
 
-// What can happen to a server: it stops and starts again, is replaced, loses keys, or its clock is set.
+// Faults of a server: stops, restarts, failovers, lost keys and clock changes.
 
 extension Cluster {
     /// Ends the process (`down`) or the whole machine (`dark`), until ``restart(_:after:network:timeline:)``.
@@ -95,7 +95,7 @@ extension Cluster {
         network.closeAll(of: node, incarnation: old.incarnation, timeline: &timeline)
     }
 
-    /// Deletes all keys. Clients of Redis see that by its record, before they count another vote.
+    /// Deletes all keys. Clients of Redis detect this from the data-loss marker, before they count another vote.
     mutating func flush(_ node: Int, timeline: inout Timeline) {
         let isSeen = nodes[node].store == .redis && nodes[node].serverInfo(as: node, at: timeline.now).ownMarker != nil
         if isSeen { timeline.record(.dataLost(node: node, .restart)) }
@@ -125,7 +125,8 @@ extension Cluster {
         timeline.trace(.node, node: node, "restored from a snapshot")
     }
 
-    /// Restarts a database on an old copy of its disk. The operator then overwrites its record, as docs/stores.md says.
+    /// Restarts a database on an old copy of its disk. The operator then overwrites the data-loss marker, as
+    /// docs/stores.md says.
     private mutating func restoreDisk(_ node: Int, age: Int64, network: inout Network, timeline: inout Timeline) {
         stop(node, power: .down, network: &network, timeline: &timeline)
         timeline.record(.dataLost(node: node, .restart))

@@ -2,7 +2,7 @@ import RedlockCore
 import RedlockJobs
 internal import RedlockNodeModel
 
-// What the history shows of the data on a node.
+// Records the data of the nodes in the history of the run.
 
 extension Cluster {
     /// One key for each holder of the resource.
@@ -35,7 +35,8 @@ extension Cluster {
         }
     }
 
-    /// Records a command that a deposed primary has executed. All that it has stored is lost, because the new primary lacks it.
+    /// Records a command that a deposed primary has executed. All that it has stored is lost, because the new primary
+    /// lacks it.
     func record(
         _ command: Command, as execution: HistoryRecord.Execution, onDeposed old: SimulatedNode,
         timeline: inout Timeline

@@ -1,7 +1,7 @@
 import RedlockCore
 
-// How the other stores differ from Redis: in when they carry commands out, and in when they end keys. What a command does to a key
-// is the same.
+// Simulates how SQL and etcd nodes differ from Redis: in when commands execute, and in when keys expire. A command has
+// the same effect on a key in every store.
 
 extension Cluster {
     /// When the next command of a connection is carried out, or its rows become free.

@@ -1,17 +1,17 @@
 import RedlockCore
 internal import RedlockNodeModel
 
-/// The nodes: servers that take commands from connections, and answer.
+/// The simulated nodes: servers that read commands from connections, and reply.
 ///
-/// - This file: what arrives over a connection.
-/// - `Cluster+Commands.swift`: how a node executes a command, and whom it tells.
-/// - `Cluster+Handshake.swift`: what a node says about itself.
+/// - This file: the handling of received messages.
+/// - `Cluster+Commands.swift`: the execution of commands, and the notification of subscribers.
+/// - `Cluster+Handshake.swift`: the server info that a node reports.
 /// - `Cluster+Memory.swift`: evictions.
-/// - `Cluster+Processes.swift`: what can happen to a server: it stops, starts again, is replaced, loses keys.
-/// - `Cluster+Records.swift`: what the history shows of a node's data.
+/// - `Cluster+Processes.swift`: faults of a server: stops, restarts, failovers and lost keys.
+/// - `Cluster+Records.swift`: records the nodes' data in the history.
 /// - `Cluster+Stores.swift`: how PostgreSQL, MariaDB and etcd differ from Redis.
 ///
-/// What a command does to the keys is in the module `RedlockNodeModel`.
+/// The module `RedlockNodeModel` defines the effect of each command on the keys.
 struct Cluster: Sendable {
     /// By how much the wall clock of a node is off at most when a run begins, in nanoseconds.
     static let clockOffset: Int64 = 5_000_000_000
@@ -149,7 +149,8 @@ extension Cluster {
                 network.connections[index].marker = nodes[node].stored.marker
                 record(handshake, over: network.connections[index], isDial: false, timeline: &timeline)
             }
-            // The library's link to Redis reads the record behind such a command, and ends the connection if it has changed.
+            // The library's Redis transport reads the data-loss marker after such a command, and closes the connection
+            // if the marker has changed.
             let checksMarker = options.toleratesAmnesia && nodes[node].store == .redis && command.verb != nil
             if checksMarker, network.connections[index].marker != nodes[node].stored.marker {
                 return network.closeByNode(index, reason: Connection.reset, timeline: &timeline)

@@ -1,7 +1,7 @@
 package import RedlockCore
 package import RedlockNodeModel
 
-/// The state of one server: keys that expire by its own wall clock, and what is on its disk.
+/// The state of one simulated server: the keys, which expire by the server's own wall clock, and the data on disk.
 package struct SimulatedNode: Sendable {
     enum Power: Sendable {
         case up
@@ -59,7 +59,7 @@ package struct SimulatedNode: Sendable {
 
     /// The changes of its keys, oldest first. Kept only if the past may be needed.
     private var journal: [(time: Int64, change: StoredKeys.Change)] = []
-    /// The same for its record, with the text before each change.
+    /// The journal of the data-loss marker, with the marker's text before each change.
     private var markers: [(time: Int64, before: String?)] = []
     private var values: [(time: Int64, before: StoredValues)] = []
     private let keepsJournal: Bool
@@ -180,7 +180,8 @@ extension SimulatedNode {
         change(at: time) { $0.sweepExpired(at: reading) }
     }
 
-    /// Lowers a bad counter for good. A real operator would come again if a restart brought it back; this one comes once.
+    /// Lowers a bad counter for good. A real operator would come again if a restart brought it back; this one comes
+    /// once.
     mutating func correctCounter(_ resource: Int, to counter: Int64, at time: Int64) {
         change(at: time) { $0.setCounter(resource, to: counter) }
         for index in journal.indices where journal[index].change.resource == resource {

@@ -1,7 +1,7 @@
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// An `expect` line: something that must be true of a run's outcome.
+/// An `expect` line of a run description: a condition that the run's outcome must satisfy.
 package struct Expectation: Sendable {
     private enum Claim {
         case verdict(Verdict)

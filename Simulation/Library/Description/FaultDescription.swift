@@ -1,7 +1,8 @@
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// A fault as its user writes it: `TIME VERB node|zone|client WHICH [PARAMETER VALUE]...`. ``FaultSyntax`` has the verbs.
+/// A fault as the user writes it: `TIME VERB node|zone|client WHICH [PARAMETER VALUE]...`. ``FaultSyntax`` lists the
+/// verbs.
 package struct FaultDescription: Sendable {
     package static let timings = ["at", "every"]
     /// The most faults that one line may cause in a run.

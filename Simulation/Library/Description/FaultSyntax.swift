@@ -1,6 +1,6 @@
 import RedlockCommandSupport
 
-/// A fault that users can name: its verb, what it can happen to, and its parameters.
+/// The syntax of one fault in a run description: the verb, the possible targets (node or client), and the parameters.
 package struct FaultSyntax: Sendable {
     let verb: String
     /// The kind of fault for the subjects `node` and `client`.

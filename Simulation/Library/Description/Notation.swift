@@ -1,4 +1,4 @@
-/// How a value is written in a description, in both directions.
+/// Parses and formats one type of value in a run description.
 struct Notation<Value>: Sendable {
     let read: @Sendable (SettingValue) throws -> Value
     let write: @Sendable (Value) -> String

@@ -1,6 +1,6 @@
 import RedlockCommandSupport
 
-// A description as a file, and the description of any schedule.
+// Converts run descriptions to and from text, and builds the description of any schedule.
 
 extension RunDescription {
     /// Splits a file. It also reads lines that were copied from a command, with their dashes, quotes and backslashes.
@@ -17,7 +17,8 @@ extension RunDescription {
 
     var settingLines: [Line] { RunSetting.names.compactMap { name in settings[name].map { (name, $0) } } }
 
-    /// A shell command that runs this description. The maintainers' settings are no options, so they go through standard input.
+    /// A shell command that runs this description. The maintainers' settings are no options, so they go through
+    /// standard input.
     package func command(_ subcommand: String = "run") -> String {
         let lines = settingLines + faults.map(\.line) + steps.map { ("at", $0.text) }
         let names = Self.options.map(\.name)

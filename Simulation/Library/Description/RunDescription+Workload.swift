@@ -25,7 +25,7 @@ extension Load {
     ]
 
     static let lockLimit = 10_000
-    /// The most requests of a run, and the most that may be open at once.
+    /// The maximum number of requests in a run, and the maximum number that may be pending at once.
     static let requestLimit: Int64 = 1_000_000
     static let concurrencyLimit = 10_000
 }
@@ -88,7 +88,8 @@ extension RunDescription {
         return load
     }
 
-    /// Enough workers that a request practically never finds its own busy: the mean by Little's law, and five standard deviations.
+    /// Enough workers that a request practically never finds its own busy: the mean by Little's law, and five standard
+    /// deviations.
     private func workersPerClient(for load: Load, options: SimulationOptions) throws -> Int {
         guard let interval = load.interval else { return 1 }
         let quarantine = load.kind == .requests ? options.quarantine : options.recovery

@@ -1,12 +1,11 @@
 package import RedlockCommandSupport
 internal import RedlockPlatform
 
-/// A run as its user describes it: lines of a name and a value, from options or from a file.
+/// A run as the user describes it: name-value lines, from command-line options or from a file.
 ///
-/// A line is a ``RunSetting``, a ``FaultDescription``, a ``StepDescription`` or an ``Expectation``.
-/// The rule: *every line is applied or refused.* A
-/// description decides its ``FaultSchedule`` completely, so ``command(_:)`` reproduces the run. Sweeps and experiments only replace
-/// lines.
+/// A line is a ``RunSetting``, a ``FaultDescription``, a ``StepDescription`` or an ``Expectation``. The rule: *every
+/// line is either applied or rejected.* A description fully determines its ``FaultSchedule``, so ``command(_:)``
+/// reproduces the run. Sweeps and experiments only replace lines.
 package struct RunDescription: Sendable {
     package typealias Line = (name: String, value: String)
 
@@ -154,7 +153,8 @@ extension RunDescription {
         return options
     }
 
-    /// The length of the run in nanoseconds. By default, every fault happens and the lock has the time to recover from it.
+    /// The length of the run in nanoseconds. By default, every fault happens and the lock has the time to recover from
+    /// it.
     package func duration() throws -> Int64 {
         guard settings["duration"] == nil else {
             return try value("duration", default: "").time(atLeast: hasLoad ? Format.second : 0)

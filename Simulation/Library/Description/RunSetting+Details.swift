@@ -1,7 +1,8 @@
 import RedlockCommandSupport
 import RedlockPlatform
 
-// The maintainers' settings. With them, a file can say all that a profile can draw. ``SimulationOptions`` explains each one.
+// Settings for maintainers. With these settings, a file can describe any run that a random profile can generate.
+// ``SimulationOptions`` explains each setting.
 
 extension RunSetting {
     static let details = ofDeployment + ofClients + ofWorkers

@@ -1,7 +1,8 @@
 import RedlockCommandSupport
 import RedlockCore
 
-/// A line of a description that sets a part of the ``SimulationOptions``. The defaults are those of the library and of Redis.
+/// A setting in a run description, which sets a part of the ``SimulationOptions``. The defaults match the defaults of
+/// the library and of Redis.
 struct RunSetting: Sendable {
     let name: String
     let apply: @Sendable (SettingValue, inout SimulationOptions) throws -> Void
@@ -43,7 +44,8 @@ struct RunSetting: Sendable {
 }
 
 extension RunSetting {
-    /// In the order in which they are applied: `fencing` needs the number of `clients`. The workload and the ``details`` follow.
+    /// In the order in which they are applied: `fencing` needs the number of `clients`. The workload and the
+    /// ``details`` follow.
     static let all = deployment + lock + textbook
 
     static let names =

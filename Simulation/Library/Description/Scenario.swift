@@ -1,4 +1,5 @@
-/// A description with a name, and usually with expectations: a file of Simulation/Scenarios, a regression, or a user's own.
+/// A named run description, usually with expectations: a file in Simulation/Scenarios, a regression, or a user's own
+/// file.
 package struct Scenario: Sendable {
     /// The files that run by their name, from any folder.
     package static let wellKnown = [

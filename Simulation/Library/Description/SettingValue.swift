@@ -1,7 +1,8 @@
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// A value as the user wrote it. Each way to read it throws a `UsageError` that names the setting and says what would work.
+/// The unparsed value of a setting, as the user wrote it. If the value is invalid, each parsing method throws a
+/// `UsageError` that names the setting and the accepted values.
 package struct SettingValue: Sendable {
     let name: String
     let text: String
@@ -98,7 +99,8 @@ package struct SettingValue: Sendable {
         return Int64(share.rounded())
     }
 
-    /// Reads a rate such as `20/s` or `1/5m`, and returns the time between two events in nanoseconds. A bare number is per second.
+    /// Reads a rate such as `20/s` or `1/5m`, and returns the time between two events in nanoseconds. A bare number is
+    /// per second.
     func interval() throws -> Int64 {
         let count = text.prefix { $0 != "/" }
         let unit = text.dropFirst(count.count + 1)

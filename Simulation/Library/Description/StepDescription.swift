@@ -1,7 +1,7 @@
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// A step of a script as its user writes it: `TIME client N VERB [PARAMETER VALUE]...`.
+/// One scripted action of a client, as the user writes it: `TIME client N VERB [PARAMETER VALUE]...`.
 struct StepDescription: Sendable {
     typealias Step = FaultSchedule.Step
 

@@ -1,11 +1,12 @@
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// One fault on a single node, at growing sizes.
+/// An experiment that injects one fault into a single node, at growing sizes.
 ///
-/// A check that tries one size misses a cliff beside it. So each size is played with the default settings, and with a textbook client that
-/// waits 5 s. Nothing may fail up to a documented limit, and the service must recover at every size. The limit is read from the
-/// documentation itself, so the two cannot disagree.
+/// A test of only one size would miss a sharp rise in failures at a nearby size. So each size is simulated with the
+/// default settings, and with a textbook client that waits 5 s. Nothing may fail up to a documented limit, and the
+/// service must recover at every size. The limit is read from the documentation itself, so the check and the
+/// documentation cannot disagree.
 package struct Curve: Sendable {
     /// One run, with this library and with the patient client.
     struct Sample: Sendable {
@@ -32,7 +33,8 @@ package struct Curve: Sendable {
 
     func label(_ size: Double) -> String { "\(Format.number(size)) \(unit)" }
 
-    /// Reads the limit from a row of a Markdown table, such as `| Restart | 4 s |`. Only a size that is played can be a limit.
+    /// Reads the limit from a row of a Markdown table, such as `| Restart | 4 s |`. Only a size that is played can be a
+    /// limit.
     func limit(in page: String) throws -> Double {
         guard let limit = sizes.first(where: { page.contains("| \(name) | \(label($0)) |") }) else {
             throw UsageError("the page needs a row '| \(name) | LIMIT |' with \(sizes.map(label).alternatives)")
@@ -60,7 +62,8 @@ package struct Curve: Sendable {
             patientFailures: patient.failedRequests + patient.lostLocks, hasRecovered: hasRecovered(ours, in: schedule))
     }
 
-    /// Nine grants for ten requests are enough, because a request may find its lock taken, or arrive just before the end.
+    /// Nine grants for ten requests are enough, because a request may find its lock taken, or arrive just before the
+    /// end.
     private static func hasRecovered(_ measurements: Measurements, in schedule: FaultSchedule) -> Bool {
         let start = schedule.endAt - recoveryWindow
         let arrivals = schedule.options.load?.requests(in: schedule).map(\.at) ?? schedule.script.map(\.at)
@@ -98,9 +101,10 @@ extension Curve {
         """
     }
 
-    /// Each process holds a lock of its own, and asks for a second one a minute after the fault, when the quarantine has ended.
-    /// Expensive connections stand for a larger fleet than the simulator can run. The processes start one after the other, and the node
-    /// shows its replicas, because otherwise the routine dials would overload the node before the fault.
+    /// Each process holds a lock of its own, and asks for a second one a minute after the fault, when the quarantine
+    /// has ended. Expensive connections stand for a larger fleet than the simulator can run. The processes start one
+    /// after the other, and the node shows its replicas, because otherwise the routine dials would overload the node
+    /// before the fault.
     private static func leaders(_ count: Int, during fault: String) -> String {
         let steps = (1...count).map { client in
             let start = client * 15_000 / count

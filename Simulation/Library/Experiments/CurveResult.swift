@@ -1,10 +1,11 @@
-/// The runs of a ``Curve``, and the limit that is documented for it.
+/// The results of a ``Curve`` at each fault size, and the documented size up to which nothing may fail.
 package struct CurveResult: Sendable {
     let curve: Curve
     let limit: Double
     let points: [(size: Double, samples: [Curve.Sample])]
 
-    /// The smallest run that fails within the limit, and the smallest that does not recover, each with its command line.
+    /// The smallest run that fails within the limit, and the smallest that does not recover, each with its command
+    /// line.
     package var problems: [String] {
         let runs = points.flatMap { size, samples in samples.map { (size: size, sample: $0) } }
         let early = runs.first { $0.size <= limit && $0.sample.failures > 0 }.map { size, sample in

@@ -8,7 +8,8 @@ package struct Estimate: Hashable, Sendable {
 }
 
 extension Estimate {
-    /// A share in percent, with the score interval (Wilson 1927). Unlike the normal approximation, it is right near 0 and 100.
+    /// A share in percent, with the score interval (Wilson 1927). Unlike the normal approximation, it is right near 0
+    /// and 100.
     init(count: Int, of total: Int) {
         let z = Self.z
         let n = Double(total)
@@ -19,7 +20,8 @@ extension Estimate {
         interval = 100 * max(0, min(share, middle - reach))...100 * min(1, max(share, middle + reach))
     }
 
-    /// The mean of values from 0 to `limit`, with Student's interval; nil without a value. One value has an interval of no width.
+    /// The mean of values from 0 to `limit`, with Student's interval; nil without a value. One value has an interval of
+    /// no width.
     init?(meanOf values: [Double], atMost limit: Double) {
         guard !values.isEmpty else { return nil }
         let n = Double(values.count)
@@ -31,7 +33,8 @@ extension Estimate {
         interval = max(mean - reach, 0)...min(mean + reach, limit)
     }
 
-    /// The quantile of Student's distribution at 97.5 %. Beyond the table, it is the expansion 26.7.5 of Abramowitz and Stegun.
+    /// The quantile of Student's distribution at 97.5 %. Beyond the table, it is the expansion 26.7.5 of Abramowitz and
+    /// Stegun.
     private static func t(degreesOfFreedom: Int) -> Double {
         let n = Double(degreesOfFreedom)
         let expansion = z + 2.372 / n + 2.822 / (n * n) + 2.556 / (n * n * n)

@@ -1,4 +1,4 @@
-// How a chart names the setting that an experiment varies, and reads its values as numbers.
+// Builds a chart axis for a setting that an experiment varies: the title, and the setting's values as numbers.
 
 extension Experiment {
     func plotAxis(_ index: Int) -> Plot.Axis {

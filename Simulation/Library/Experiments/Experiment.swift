@@ -1,9 +1,10 @@
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// A description that is run with many seeds, for each combination of the values on up to two axes.
+/// Simulates a run description with many seeds, for each combination of the values of up to two settings (the *axes*).
 ///
-/// Each combination is a *cell*, and an ordinary ``RunDescription``. So `redlock-sim run` repeats any run of an experiment.
+/// Each combination is called a *cell*. A cell is an ordinary ``RunDescription``, so `redlock-sim run` can reproduce
+/// any run of an experiment.
 package struct Experiment: Sendable {
     /// `NAME=VALUE,...`. The name is a setting, or a part of a fault such as `failover.for`.
     package struct Axis: Sendable {
@@ -114,7 +115,8 @@ package struct Experiment: Sendable {
 }
 
 extension Experiment.Cell {
-    /// Passes the description to `body`. A refusal of a value from `--vary` names that option, and not the setting's own.
+    /// Passes the description to `body`. A refusal of a value from `--vary` names that option, and not the setting's
+    /// own.
     fileprivate func check<Value>(axes: [Experiment.Axis], _ body: (RunDescription) throws -> Value) throws -> Value {
         do { return try body(description) } catch let error as UsageError {
             let message = axes.reduce(error.description) { message, axis in

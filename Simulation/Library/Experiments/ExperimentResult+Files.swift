@@ -1,6 +1,7 @@
 import RedlockCommandSupport
 
-// The folder of an experiment: results.csv, a chart for each column of the table that varies, a timeline for each failing cell, and index.html.
+// The output files of an experiment: results.csv, a chart for each table column whose values vary, a timeline for each
+// failing combination of settings, and index.html.
 
 extension ExperimentResult {
     package typealias File = (name: String, text: String)

@@ -1,7 +1,7 @@
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// The samples of an experiment, as a table for a terminal and as CSV.
+/// The measurements from the runs of an experiment, formatted as a table for a terminal and as CSV.
 package struct ExperimentResult: Sendable {
     /// The runs of one cell, in the order of their seeds.
     package struct Row: Sendable {
@@ -104,7 +104,8 @@ package struct ExperimentResult: Sendable {
             + worst.map { "A run with \($0.symptom.title):\n  \(experiment.description(ofRun: $0.run).command())" }
     }
 
-    /// Each metric has four columns: its mean, the ends of its confidence interval, and its maximum. No value needs quotes.
+    /// Each metric has four columns: its mean, the ends of its confidence interval, and its maximum. No value needs
+    /// quotes.
     var csv: String {
         let header =
             experiment.axes.map(\.name) + ["runs"] + Self.symptoms.map(\.column)

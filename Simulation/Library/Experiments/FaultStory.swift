@@ -1,5 +1,6 @@
-/// One to three everyday faults, 12 s apart, on 1, 3 or 5 nodes. A story is played with the default settings and with the protections
-/// off, to measure what the protections cost. No client is cut off by itself.
+/// A random sequence of one to three everyday faults, 12 s apart, on 1, 3 or 5 nodes. To measure the cost of the
+/// protections (the quarantine and the clock watch), each story is simulated with the default settings and with the
+/// protections off. No fault cuts off only one client.
 package struct FaultStory: Sendable {
     /// The two runs of one workload.
     package struct Comparison: Sendable {
@@ -47,7 +48,8 @@ package struct FaultStory: Sendable {
         }
     }
 
-    /// Healthy servers accept no new connections for a minute, as at a quota. The client's open connections keep working.
+    /// Healthy servers accept no new connections for a minute, as at a quota. The client's open connections keep
+    /// working.
     package static let refusedConnections = ["following", "hidden", "none"].flatMap { replicas in
         [("redis", "1"), ("redis", "3"), ("postgresql", "1"), ("mariadb", "1")].map { store, nodes in
             FaultStory([

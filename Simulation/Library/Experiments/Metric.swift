@@ -1,4 +1,5 @@
-/// Something that goes wrong in a run, or does not. An experiment counts the runs that have it.
+/// A kind of failure that a run may show, such as two holders or a stale write. An experiment counts the runs that show
+/// each symptom.
 struct Symptom: Sendable {
     let column: String
     let title: String

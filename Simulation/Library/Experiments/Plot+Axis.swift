@@ -1,7 +1,7 @@
 import RedlockPlatform
 
 extension Plot {
-    /// The values of one setting: along the bottom of a plot, or as its lines.
+    /// The values of one setting, shown either along the horizontal axis of a plot, or as one line for each value.
     struct Axis {
         /// In words, without the unit.
         var title = ""

@@ -1,8 +1,8 @@
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// Lines with error bars over a few points, as one SVG file. It is readable on white and on black, and without
-/// distinguishing colours. The same values give the same bytes.
+/// A line chart of a few points with error bars, as one SVG file. The chart is readable on white and black backgrounds,
+/// and without distinguishing colours. The output is deterministic.
 struct Plot {
     /// What is measured, in words.
     let title: String

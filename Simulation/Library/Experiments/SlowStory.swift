@@ -1,5 +1,6 @@
-/// One period in which all of 1, 3 or 5 nodes, or a majority, are slow. A story is played with the default settings, and with a textbook
-/// client that waits 5 s for each answer. A baseline with our own timeouts would hide what they cost.
+/// A random run with one period in which all of 1, 3 or 5 nodes, or a majority, are slow. Each story is simulated with
+/// the default settings, and with a textbook client that waits 5 s for each reply. The baseline waits this long because
+/// a baseline with the library's own timeouts would hide the cost of those timeouts.
 package struct SlowStory: Sendable {
     private enum Kind: CaseIterable { case pause, delay, slowDisk, pauseUnderLoad, errors }
 
@@ -41,14 +42,15 @@ package struct SlowStory: Sendable {
         case .errors:
             fault = "fail node \(slow) with MISCONF"
             seconds = random.within(1...2)
-            // With few names, a key that stays behind blocks later requests.
+            // With few resources, a leftover key blocks later requests.
             locks = 8
         }
         lines.append(("at", "\(Self.start)s \(fault) for \(seconds)s"))
         lines.append(("duration", "\(Self.start + seconds + Self.aftermath)s"))
     }
 
-    /// Plays the story with a leader, and with requests. Returns each way in which the patient client did better, with its command line.
+    /// Plays the story with a leader, and with requests. Returns each way in which the patient client did better, with
+    /// its command line.
     package func costs() throws -> [String] {
         let leader = try play([("workload", "leader")])
         let requests = try play([("rate", "\(requestsPerMinute)/1m"), ("clients", "\(clients)"), ("locks", "\(locks)")])

@@ -1,7 +1,9 @@
-/// A schedule of a ``SmallSimulation`` with some deviations from the natural run.
+/// A schedule of a ``SmallSimulation`` with some *deviations* from the undisturbed run, such as a delayed message or a
+/// restart.
 ///
-/// Each message of the run is a point at which the next deviation can happen. A bound on the number of deviations keeps the tree
-/// finite (delay bounding: Emmi, Qadeer and Rakamarić 2011). A deviation is an ordinary fault or step, so each branch can be replayed.
+/// The next deviation can happen at any message of the run. A bound on the number of deviations keeps the tree of
+/// branches finite (delay bounding: Emmi, Qadeer and Rakamarić 2011). A deviation is an ordinary fault or script step,
+/// so each branch can be replayed.
 package struct Branch: Sendable {
     package private(set) var schedule: FaultSchedule
     /// The time of the last deviation. Later ones are not before it, so no set of them is tried in two orders.

@@ -1,4 +1,4 @@
-/// A walk through the branches of a ``SmallSimulation``, depth first, and its totals.
+/// A depth-first search through the branches of a ``SmallSimulation``, with the totals of the search.
 package struct Exploration: Sendable {
     package private(set) var runs = 0
     package private(set) var steps = 0

@@ -1,7 +1,7 @@
 import RedlockCore
 
-// Runs in which the foundations of fencing tokens fail again and again: those of the workloads for mutants, and those of
-// the profile `fencing`.
+// Runs with repeated faults in the clocks, connections and counters that fencing tokens depend on. The mutants'
+// workloads and the profile `fencing` use these runs.
 
 /// The faults in a run of the profile `fencing`.
 enum FencingSimulation: Int, CaseIterable {

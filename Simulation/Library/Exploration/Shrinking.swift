@@ -1,8 +1,8 @@
 import RedlockCore
 
 extension Array {
-    /// Removes elements while the rest still fails, first in large blocks, then in smaller ones. This is Zeller's delta debugging
-    /// without the complements.
+    /// Removes elements as long as the remaining array still fails, first in large blocks, then in smaller blocks. This
+    /// is Zeller's delta debugging without the complements.
     func shrunk(while fails: (Self) throws -> Bool) rethrows -> Self {
         var rest = self
         for block in sequence(first: Swift.max(1, count / 2), next: { $0 / 2 }).prefix(while: { $0 > 0 }) {
@@ -48,7 +48,8 @@ extension RunDescription {
 }
 
 extension FaultSchedule {
-    /// A smaller run that still has the worst result of this one, and the name of that result; nil if nothing went wrong.
+    /// A smaller run that still has the worst result of this one, and the name of that result; nil if nothing went
+    /// wrong.
     ///
     /// A symptom says something about a deployment, so the settings stay. For a bug, any settings that show it will do.
     package func shrunk() throws -> (schedule: FaultSchedule, result: String)? {

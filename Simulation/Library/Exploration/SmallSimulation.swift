@@ -1,4 +1,5 @@
-/// A run with two clients and one resource, small enough to try every deviation from its natural run.
+/// A run with two clients and one resource, small enough to try every possible deviation (see ``Branch``) at every
+/// message.
 package struct SmallSimulation: Sendable {
     package let name: String
     package let schedule: FaultSchedule

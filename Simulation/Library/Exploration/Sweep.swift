@@ -1,4 +1,4 @@
-/// Runs schedules, each on its own.
+/// Simulates independent schedules, and adds their outcomes to a ``SweepTotals``.
 package enum Sweep {
     /// One of this many seeds is run twice, and must do the same both times.
     package static let repeated: UInt64 = 64

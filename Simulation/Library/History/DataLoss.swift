@@ -1,6 +1,7 @@
 import RedlockCore
 
-/// A restart, a failover or a flush of a node, and what the node has shown to clients since.
+/// A restart, a failover or a flush of a node, and whether the node's replies have since revealed the loss to each
+/// client.
 struct DataLoss: Sendable {
     let at: Int64
     /// The rate of the fastest clock since then, in parts per billion off true time.
@@ -9,14 +10,16 @@ struct DataLoss: Sendable {
     private(set) var isHidden: [Bool]
     /// For each client, when the node first revealed the loss.
     private var shownAt: [Int64]
-    /// The clients whose record the node has refused, and when the node showed each reading of its clock, in milliseconds.
+    /// The clients whose write of the data-loss marker failed with an error from the node.
     private var refusedClients: Set<Int> = []
+    /// For each reading of the node's clock, in milliseconds, the time at which the node first reported it.
     private var readings: [Int64: Int64] = [:]
-    /// The node records that were stored after the loss.
+    /// The data-loss markers that were stored after the loss.
     private var newMarkers: [String?] = []
 
     /// - Parameters:
-    ///   - earlier: The node's previous loss. A node that conceals that one conceals this one too, until it answers again.
+    ///   - earlier: The node's previous loss. A node that conceals that one conceals this one too, until it answers
+    ///     again.
     ///   - isNoticed: Whether to assume that clients notice the loss at once, because the history has no handshakes.
     init(at time: Int64, after earlier: DataLoss?, clients: Int, isNoticed: Bool) {
         at = time
@@ -27,14 +30,15 @@ struct DataLoss: Sendable {
     /// The start of the quarantine; ``Clock/never`` while no client knows of the loss.
     var noticedAt: Int64 { shownAt.reduce(Clock.never, min) }
 
-    /// A server that hides its incarnation, or a restored snapshot of its memory, makes an old record look valid.
+    /// A server that hides its incarnation, or a restored snapshot of its memory, makes an old marker look valid.
     private func isConcealed(by serverInfo: ServerInfo) -> Bool {
         let record = serverInfo.marker.flatMap(DataLossMarker.init)
         let isValid = ![nil, .deposed].contains(record) && [nil, record?.incarnation].contains(serverInfo.incarnation)
         return isValid && !newMarkers.contains(serverInfo.marker)
     }
 
-    /// From now on, the client gets every vote of this node after these facts.
+    /// Records that the client will count no further vote of this node before it has seen `serverInfo`. If `serverInfo`
+    /// reveals the loss, the loss is no longer hidden from that client.
     mutating func deliver(_ serverInfo: ServerInfo, to client: Int) {
         if !isConcealed(by: serverInfo) { isHidden[client] = false }
     }
@@ -53,7 +57,7 @@ struct DataLoss: Sendable {
         guard case .replaceMarker(let text, _) = command.operation else { return }
         if command.isGranted {
             let readAt = DataLossMarker(text).flatMap { readings[$0.noticedAt.millisecondsRoundedUp] } ?? Clock.never
-            // A write that was delayed from before this loss brings an old record, as a restored snapshot does.
+            // A write that was delayed from before this loss stores an old marker, as a restored snapshot does.
             guard readAt < Clock.never || !newMarkers.isEmpty else { return }
             newMarkers.append(text)
             shownAt[command.client] = min(shownAt[command.client], readAt)
@@ -77,7 +81,8 @@ extension RunState {
         options.quarantineTimes(of: client, ttl: clients[client].shortestRenewedTTL ?? 0)
     }
 
-    /// The client's quarantine after the node's last loss of data. A server that came back empty looks new to a new process.
+    /// The client's quarantine after the node's last loss of data. A server that came back empty looks new to a new
+    /// process.
     func quarantine(of node: Int, for client: Int) -> Int64 {
         let times = quarantineTimes(of: client)
         guard options.runsJobs(client), let loss = nodes[node].dataLoss else { return times.request.count }

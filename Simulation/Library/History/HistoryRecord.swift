@@ -1,11 +1,12 @@
 package import RedlockCore
 
-/// One event of a run, at a true time: a request or an answer of a caller, a message on the wire, or a change of a
-/// node, a clock or a process.
+/// One event in the history of a run, with its true time: a caller's request or result, a message on the wire, or a
+/// change to a node, a clock or a process.
 ///
-/// Virtual and live runs write the same records; a live run writes those that it can see. The ``Checker`` reads nothing
-/// else. Grants are numbered from zero in the order of the history. Owner IDs are numbered the same way: an *attempt* is
-/// the number of an owner ID by its first appearance. Callers are numbered like the workers of a ``SimulationOptions``.
+/// Simulated and live runs write the same kinds of records, but a live run writes only the events that it can observe.
+/// The ``Checker`` reads nothing else. Grants are numbered from zero in the order of the history. Owner IDs are
+/// numbered in the order of their first appearance, and an *attempt* is the number of an owner ID. Callers are numbered
+/// like the workers in ``SimulationOptions``.
 package struct HistoryRecord: Sendable {
     /// Nanoseconds of true time since the start of the run.
     package var at: Int64
@@ -62,7 +63,7 @@ package struct HistoryRecord: Sendable {
         /// An owner ID was sent for the first time.
         case attempt(client: Int, names: [Int], mode: Mode, ttl: Int64)
         case sent(Command.Operation, attempt: Int32, client: Int, node: Int)
-        /// A `keys` record follows for each name of the command.
+        /// A `keys` record follows for each resource of the command.
         case executed(Execution)
         /// A former primary executed a command, which the node's present primary knows nothing of.
         case executedByDeposed(Execution)
@@ -77,10 +78,11 @@ package struct HistoryRecord: Sendable {
 
         // MARK: Changes of the run
 
-        /// The keys of a resource on a node from now on: one for each holder. Without a cause, they changed by a holder's command or
-        /// by expiry.
+        /// The keys of a resource on a node from now on: one for each holder. Without a cause, they changed by a
+        /// holder's command or by expiry.
         case keys(node: Int, resource: Int, [Key], lostBy: Cause?)
-        /// What a node's record says about a run of a job from now on. `isLoss`: no command has changed it.
+        /// The progress of a job's run from now on, according to the job's record on a node. `isLoss`: no command
+        /// caused the change.
         case runRecord(node: Int, resource: Int, run: Int64, RunProgress, isLoss: Bool)
         /// In a live run: the node's keys are those of the last `keys` records. They were read between `since` and now.
         case probed(node: Int, since: Int64)
@@ -240,7 +242,7 @@ package struct HistoryRecord: Sendable {
         case deleted(of: Int32)
         /// A release left the lock in the key.
         case left
-        /// Some of several names were set, and not all.
+        /// The keys of some, but not all, of several resources were set.
         case partlySet
         /// An extension, or a raise of the fencing counter, did not find its key.
         case missing

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// A lease as its holder sees it. It is *open* from the grant until the release, the loss or the end of validity.
+/// A lease from the holder's point of view. A lease is *open* from the grant until it is released, is lost or expires.
 struct ObservedLease: Sendable {
     enum Ending: Hashable, Sendable {
         case released, lost, expired

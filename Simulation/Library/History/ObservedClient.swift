@@ -1,11 +1,12 @@
 import RedlockCore
 
-/// A client's process according to the history.
+/// The state of a client process, as reconstructed from the history of the run.
 struct ObservedClient: Sendable {
     let quarantineTimes: QuarantineTimes
     let driftPartsPerMillion: Int64
     let workload: Workload
-    /// The shortest TTL that it has asked for, where a lease without renewal counts as zero. All its jobs wait as long as that TTL requires.
+    /// The shortest TTL that it has asked for, where a lease without renewal counts as zero. All its jobs wait as long
+    /// as that TTL requires.
     var shortestRenewedTTL: Int64?
     var isDown = false
     var pauses = 0
@@ -38,8 +39,8 @@ struct ObservedClient: Sendable {
 
     func isQuorum(_ nodes: NodeSet) -> Bool { lists.allSatisfy { $0.intersection(nodes).count > $0.count / 2 } }
 
-    /// How many more nodes must lack this client's key until another client can get the lock; zero or less if one can. While the list
-    /// changes, that client may know only one of the two.
+    /// How many more nodes must lack this client's key until another client can get the lock; zero or less if one can.
+    /// While the list changes, that client may know only one of the two.
     func margin(without gone: NodeSet) -> Int {
         lists.reduce(.max) { min($0, $1.count / 2 + 1 - $1.intersection(gone).count) }
     }

@@ -1,6 +1,7 @@
 import RedlockCore
 
-/// The connection for commands between one client and one node, and what the client has learned over it.
+/// The state of the command connection between one client and one node, and what the client has learned about the node,
+/// as reconstructed from the history of the run.
 struct ObservedConnection: Sendable {
     var faults = ObservedFaults()
     var unanswered = 0

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// A node according to the history.
+/// The state of a node, as reconstructed from the history of the run.
 struct ObservedNode: Sendable {
     var isUp = true
     var pauses = 0

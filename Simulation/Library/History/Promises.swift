@@ -1,9 +1,11 @@
 import RedlockCore
 
-/// A node that sets or renews a key *promises* to keep it for the TTL less the drift, on the holder's clock.
+/// A node that sets or renews a key *promises* to keep the key for the TTL minus the drift allowance, measured on the
+/// holder's clock.
 ///
-/// A lease rests on a quorum of promises, and any two quorums share a node. So two correct clients can hold one lock only if a node
-/// breaks a promise and gives the key away. That is a ``DoubleGrant``, the evidence that every excuse for a second holder needs.
+/// A lease depends on a quorum of promises, and any two quorums share a node. So two correct clients can hold one lock
+/// only if a node breaks a promise and grants the key to the other client. Such a grant is a ``DoubleGrant``. The
+/// checker excuses a second holder only with this evidence.
 struct Promise: Sendable {
     var until = Instant.distantPast
     var madeAt = Clock.never
@@ -135,16 +137,17 @@ extension RunState {
         return update
     }
 
-    /// A deposed primary may answer forever, but its votes count only until the client's last confirmation runs out.
+    /// A deposed primary may answer forever, but its votes count only until the client's last primary check expires.
     private func lastConfirmedTime(of client: Int, onDeposed node: Int) -> Instant {
         guard let deposedAt = visibleDeposal(of: node, for: client) else { return time(of: client) }
         return min(time(of: client), deposedAt + Nanoseconds(SimulationOptions.primaryCheckLifetime))
     }
 
-    /// From when the client can see that the node's primary was deposed, on the client's clock. Nil if it cannot, because the protection is
-    /// off or a server conceals its identity.
+    /// From when the client can see that the node's primary was deposed, on the client's clock. Nil if it cannot,
+    /// because the protection is off or a server conceals its identity.
     ///
-    /// The promotion of a listed replica shows at once. Any other shows only in the next regular dial, and a fault can make that fail.
+    /// The promotion of a listed replica shows at once. Any other shows only in the next regular dial, and a fault can
+    /// make that fail.
     func visibleDeposal(of node: Int, for client: Int) -> Instant? {
         guard options.toleratesAmnesia, let deposal = nodes[node].deposal,
             lastFault([.hideInfo, .garbleInfo], on: node, during: deposal.at...now) == nil
@@ -193,8 +196,8 @@ extension RunState {
         )
     }
 
-    /// A live run does not show votes. So any node may have voted in the lease's last round, and only a loss after the start of that
-    /// round can have taken the key.
+    /// A live run does not show votes. So any node may have voted in the lease's last round, and only a loss after the
+    /// start of that round can have taken the key.
     private func presumedPromise(to lease: ObservedLease, on node: Int) -> Promise {
         let roundStart = max(lease.start, min(lease.end - options.ttl, lease.renewedAt)) - evidence.delay
         var promise = Promise(until: lease.validUntil, madeAt: roundStart)

@@ -1,8 +1,9 @@
 import RedlockCore
 
-/// What the history says about a run so far. It holds facts and judges nothing, and only ``apply(_:)`` and the passing of time change it.
+/// The state of a run, as reconstructed from the history so far. This type only stores observations, and checks
+/// nothing. Only ``apply(_:)`` and the passing of time change the state.
 ///
-/// Times are nanoseconds of true time, unless they are an `Instant`, which is a reading of a client's clock.
+/// Times are nanoseconds of true time, except that an `Instant` is a reading of a client's clock.
 struct RunState: Sendable {
     let options: SimulationOptions
     let faults: [Fault]
@@ -47,7 +48,7 @@ struct RunState: Sendable {
     /// The lease of the caller's last request. It may be closed.
     func lease(of caller: Int) -> ObservedLease? { callers[caller].lease.map { leases[$0] } }
 
-    /// Whether the node has the attempt's key for each of its names.
+    /// Whether the node has the attempt's key for each of the attempt's resources.
     func hasKey(of attempt: Int32, on node: Int, at moment: Int64) -> Bool {
         attempt >= 0 && self[attempt: attempt].names.allSatisfy { nodes[node].has(attempt, resource: $0, at: moment) }
     }

@@ -1,5 +1,6 @@
-// The scripted workloads of mutants, in the run language. Requests that do not wait have `attempts 2`. They would otherwise repeat split votes
-// for seconds, and meet another state than the script means.
+// The scripted workloads of mutants, written as run descriptions. Requests that do not wait have `attempts 2`.
+// Otherwise they would retry after split votes for seconds, and find the nodes in a different state than the script
+// intends.
 
 extension FaultSchedule {
     /// Replaces the run with the one that a file describes, and keeps the seed.
@@ -139,7 +140,8 @@ extension FaultSchedule {
             """)
     }
 
-    /// A job's holder is cut off together with the old primary, which goes on renewing. A second job reaches the new primary.
+    /// A job's holder is cut off together with the old primary, which goes on renewing. A second job reaches the new
+    /// primary.
     mutating func cutHolderOffWithOldPrimary() {
         become(
             """
@@ -209,7 +211,8 @@ extension FaultSchedule {
             """)
     }
 
-    /// Pauses a client while its grant is under way. Meanwhile the only node restarts empty, and grants to another client.
+    /// Pauses a client while its grant is under way. Meanwhile the only node restarts empty, and grants to another
+    /// client.
     mutating func delayGrant() {
         become(
             """
@@ -238,8 +241,8 @@ extension FaultSchedule {
             """)
     }
 
-    /// The attempt of client 2 has node 3 and waits for node 2. Node 3 restarts. If the holder may count it, the holder needs node 2 no
-    /// longer, and client 2 gets that when the key there has expired.
+    /// The attempt of client 2 has node 3 and waits for node 2. Node 3 restarts. If the holder may count it, the holder
+    /// needs node 2 no longer, and client 2 gets that when the key there has expired.
     mutating func restartTheNodeOfARival() {
         become(
             """

@@ -1,7 +1,7 @@
 import RedlockCore
 
-// The runs of the workloads for mutants. All faults are tolerated ones, but more of those against which the rule
-// protects.
+// Workloads that expose mutants. Each workload has only faults that the library must tolerate, but has more of the
+// faults that the mutant's broken rule protects against.
 
 extension FaultSchedule {
     /// Stops the virtual machines of holders for about as long as a lease. Their wall clocks are right at once

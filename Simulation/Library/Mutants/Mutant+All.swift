@@ -9,7 +9,7 @@ extension Mutant {
 
     package static func named(_ name: String) -> Mutant? { known.first { $0.name == name } }
 
-    /// The names that a schedule may have.
+    /// The mutant names that a schedule may use.
     static var names: [String] { known.map(\.name) }
 
     private static var known: [Mutant] { all + [canary] }
@@ -60,8 +60,8 @@ extension Mutant {
             patched(
                 "extension-without-quorum", summary: "one vote is enough for an extension",
                 killedBy: twoHolders,
-                // The clock watch is off because it ends a lease whose key is gone from a needed node, even after such an
-                // extension.
+                // The clock watch is off because it ends a lease whose key is gone from a needed node, even after such
+                // an extension.
                 workload: {
                     $0.cutHoldersOff()
                     $0.options.watchesClocks = false

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// Mutants of fencing tokens, in the library or on the servers.
+// Mutants that break the rules of fencing tokens, in the library or on the servers.
 
 extension Mutant {
     static var fencingMutants: [Mutant] {

@@ -1,6 +1,7 @@
 import RedlockCore
 
-// One mutant for each condition of the quarantine, of the reclaim and of the confirmation, and the runs that show them.
+// One mutant for each condition of the quarantine, the reclaim and the primary check, and the runs that expose these
+// mutants.
 
 extension Mutant {
     static var quarantineMutants: [Mutant] {

@@ -10,7 +10,8 @@ extension Mutant {
                 "repair-after-loss", summary: "nodes are repaired for a lost lease", killedBy: [.repair],
                 workload: {
                     $0.silenceNodes()
-                    // A holder that wakes up finds at the same time that the lease is over and that the repair is due.
+                    // Pause the holders, so that a holder resumes with its lease expired and a repair due at the same
+                    // time.
                     $0.pauseHolders()
                 }),
             patched(

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// Mutants of minimum holds, jobs, wait queues, readers and writers, permits and several names.
+// Mutants that break minimum holds, jobs, wait queues, read-write locks, semaphores, and locks on several resources.
 
 extension Mutant {
     static var useMutants: [Mutant] {
@@ -160,7 +160,7 @@ extension FaultSchedule {
         endAt = max(endAt, lastFaultEnd + options.livenessBound)
     }
 
-    /// Lets many readers come and go without a pause, and few writers.
+    /// Sets up a run in which many readers acquire and release the lock continuously, with few writers.
     mutating func readAllTheTime() {
         use(as: .shared)
         faults = []
@@ -211,7 +211,7 @@ extension FaultSchedule {
         endAt = healAt
     }
 
-    /// Lets clients lock one to three names together.
+    /// Lets clients lock one to three resources together.
     mutating func lockTogether() {
         use(as: .several)
         options.resources = 3

@@ -1,6 +1,7 @@
 import RedlockCore
 
-/// A rule that is broken on purpose. A simulator that does not notice this would prove nothing.
+/// A deliberate bug that breaks one rule. Mutants test the simulator: if the simulator missed such a bug, a passing run
+/// would prove nothing.
 package struct Mutant: Sendable {
     /// The clock that the engine gets.
     enum ClockFault: Sendable {

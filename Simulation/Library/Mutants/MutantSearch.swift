@@ -1,4 +1,4 @@
-/// Searches for a seed whose run shows a mutant.
+/// Searches for a seed with which the checker detects a mutant's bug.
 package struct MutantSearch: Sendable {
     package struct Result: Sendable {
         package var runs = 0
@@ -8,7 +8,8 @@ package struct MutantSearch: Sendable {
     private let mutant: Mutant
     private let addsRestart: Bool
 
-    /// - Parameter addsRestart: Whether each run has the default quarantine, and begins with a restart that must excuse nothing.
+    /// - Parameter addsRestart: Whether each run has the default quarantine, and begins with a restart that must excuse
+    ///   nothing.
     package init(_ mutant: Mutant, addsRestart: Bool = false) {
         self.mutant = mutant
         self.addsRestart = addsRestart
@@ -30,8 +31,8 @@ package struct MutantSearch: Sendable {
         return schedule
     }
 
-    /// Searches for the mutant. It counts as killed if one of its oracles fails without a broken assumption, and the same
-    /// run holds with the right rule.
+    /// Searches for the mutant. It counts as killed if one of its oracles fails without a broken assumption, and the
+    /// same run holds with the right rule.
     package func run(budget: Int) -> Result {
         var result = Result()
         for seed in 0..<UInt64(budget) {
@@ -48,7 +49,8 @@ package struct MutantSearch: Sendable {
 }
 
 extension FaultSchedule {
-    /// Restarts the last node without its data, before any lock is taken. A script and its faults follow after the recovery.
+    /// Restarts the last node without its data, before any lock is taken. A script and its faults follow after the
+    /// recovery.
     fileprivate mutating func beginWithRestart() {
         options.quarantine = SimulationOptions().quarantine
         options.recovery = SimulationOptions().recovery

@@ -1,6 +1,8 @@
-/// Text that a mutant inserts into a file of the library. The format is described at the top of ``path``.
+/// Text that a mutant inserts into a source file of the library. The format is described at the top of the file
+/// ``path``.
 ///
-/// A patch only inserts, and what it inserts does nothing unless its mutant runs. So all patches fit into one copy and one build.
+/// A patch only inserts code, and the inserted code has no effect unless its mutant is active. So all patches fit into
+/// one copy of the library and one build.
 package struct Patch: Sendable {
     package static let path = "Simulation/mutants.txt"
 

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// One TCP connection between a client and a node: two queues that always keep their order.
+/// One simulated TCP connection between a client and a node: an ordered message queue for each direction.
 struct Connection: Sendable {
 
     enum ToNode: Sendable {
@@ -75,7 +75,7 @@ struct Connection: Sendable {
     var id = ConnectionID(number: 0)
     /// The number of restarts of the node when it accepted the connection; nil until then.
     var incarnation: UInt32?
-    /// The node's record, as the last handshake or probe on this connection has read it.
+    /// The node's data-loss marker, as read by the last handshake or probe on this connection.
     var marker: String?
     /// The answer to the dial, once the client has it.
     var handshake: Handshake?

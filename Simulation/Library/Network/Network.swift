@@ -1,10 +1,10 @@
 import RedlockCore
 
-/// The network: links between clients and nodes, and the connections over them. Messages arrive in order, late, after
-/// retransmission, or not at all.
+/// The simulated network: a link (network path) between each client and each node, and the connections over the links.
+/// The messages of a connection arrive in order, but can be delayed, retransmitted or lost.
 ///
-/// The network decides when messages arrive. ``Cluster`` and ``Clients`` take them from the connection, and decide what
-/// they do with them.
+/// The network only decides when messages arrive. ``Cluster`` and ``Clients`` read the messages from the connection,
+/// and handle them.
 struct Network: Sendable {
     /// One for each client and node: see ``link(_:node:)``.
     var links: [Link] = []

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// Describes schedules in sentences.
+/// Describes a fault schedule in sentences for the user.
 package enum Explanation {
     /// The deployment, the lock and the workload.
     package static func setup(of schedule: FaultSchedule) -> [String] {

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// Formats numbers for people.
+/// Formats numbers and times for display.
 package enum Format {
     /// In nanoseconds.
     package static let millisecond: Int64 = 1_000_000

@@ -1,4 +1,4 @@
-/// Pieces of HTML, SVG and XML.
+/// Helpers that generate HTML, SVG and XML.
 package enum Markup {
     /// Escapes text between tags.
     package static func escaped(_ text: String) -> String {

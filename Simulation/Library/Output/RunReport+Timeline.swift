@@ -1,6 +1,7 @@
 internal import RedlockJSON
 
-// A run as a web page. This file turns the trace into spans, and the script of TimelineScript.swift draws them.
+// Renders a run as a web page. This file converts the trace into time spans, and the JavaScript in TimelineScript.swift
+// draws the spans.
 
 extension RunReport {
     /// Something that lasts for a time on one lane; an event has no length.
@@ -173,8 +174,8 @@ extension RunReport {
             }
     }
 
-    /// Each record says what is true of its subject from now on, until the end of its span. It cuts the subject's last span short,
-    /// or continues it if both say the same.
+    /// Each record says what is true of its subject from now on, until the end of its span. It cuts the subject's last
+    /// span short, or continues it if both say the same.
     private static func spans(
         of records: [TraceRecord], by subject: (TraceRecord) -> [Int], span: (TraceRecord) -> Span?
     ) -> [Span] {

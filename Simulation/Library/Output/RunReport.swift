@@ -1,7 +1,8 @@
 import RedlockCommandSupport
 package import RedlockJSON
 
-/// The result of one run, simulated or real. It says what happened before it says whose fault that is.
+/// The report on one simulated or live run. The report states first what happened, and then whether a bug or a broken
+/// assumption caused it.
 package struct RunReport: Sendable {
     /// The most skipped steps that a report names.
     private static let skippedStepLimit = 5

@@ -1,5 +1,5 @@
 extension FaultSchedule.Step.Action {
-    /// Says that a client has skipped this step, and why.
+    /// Returns the message that a client skipped this script step, with the reason.
     package func skipMessage(isClientDown: Bool = false) -> String {
         let reason =
             switch self {

@@ -1,4 +1,4 @@
-/// Draws the spans of a ``RunReport`` in a browser.
+/// The CSS and JavaScript that draw the timeline of a ``RunReport`` in a browser.
 enum TimelineScript {
     static let style = """
         #timeline { user-select: none; cursor: crosshair; overflow-x: auto; }

@@ -1,6 +1,6 @@
 package import RedlockJSON
 
-/// One event of a run, for people and tools that need more than the verdict.
+/// One event in the trace of a run. The trace is for people and tools that need more detail than the verdict.
 package struct TraceRecord: Hashable, Sendable {
     package enum Kind: String, Hashable, Sendable {
         case attempt

@@ -1,6 +1,7 @@
 import RedlockCore
 
-// Reasons in words, for traces and pages. The library has its own words for its users.
+// Descriptions of the engine's reasons, for the simulator's traces and web pages. The library has separate messages for
+// its users.
 
 extension Refusal.Reason {
     var words: String {

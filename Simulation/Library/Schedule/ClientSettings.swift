@@ -1,9 +1,9 @@
 import RedlockCore
 
-/// The configuration of one client, as far as it differs from the run's.
+/// The settings in which one client differs from the run's ``SimulationOptions``.
 ///
-/// The run's TTL, node timeout and fallback delay are the longest of all clients, because bounds are computed from
-/// them.
+/// The run's TTL, node timeout and fallback delay are upper limits for every client, because time bounds are computed
+/// from the run's values.
 package struct ClientSettings: Hashable, Sendable {
     /// The TTL of its acquires, in nanoseconds; at most the run's.
     package var ttl: Int64?

@@ -1,11 +1,12 @@
 import RedlockCore
 
 extension Fault {
-    /// What an operator sets a node's bad fencing counter to at the end of this fault; nil to leave it.
+    /// Returns the value to which an operator corrects a node's bad fencing counter at the end of this fault; nil to
+    /// leave the counter unchanged.
     ///
-    /// That is the highest plausible counter, once the bad one has been the same for a TTL. Then every attempt that the
-    /// node voted for is over, so its token is on the other nodes of its quorum. Unlike a real operator, this one sees
-    /// all nodes and acts in the same instant.
+    /// The operator sets the highest plausible counter, but only after the bad counter has been unchanged for one TTL.
+    /// By then, every attempt that the node voted for has ended, so the attempt's token is stored on the other nodes of
+    /// its quorum. Unlike a real operator, the simulated operator reads all nodes and writes in the same instant.
     ///
     /// - Parameters:
     ///   - counters: The fencing counter of each node for the resource.

@@ -1,4 +1,4 @@
-/// A fault: it begins at a given time, and usually ends after a while.
+/// A fault to inject into a run. Every fault has a start time, and most also have a duration.
 package struct Fault: Hashable, Sendable {
     /// Named after its verb in ``FaultSyntax``, and after its subject if the verb has two meanings.
     package enum Kind: Hashable, Sendable, CaseIterable {
@@ -34,8 +34,8 @@ package struct Fault: Hashable, Sendable {
         case killClient
         /// The client is shut down in an orderly way. A new one is made after `duration`.
         case shutdown
-        /// The client's wall clock jumps. Only the proposals of fencing tokens start from it; no guarantee may depend on
-        /// it.
+        /// The client's wall clock jumps. Only the proposals of fencing tokens start from it; no guarantee may depend
+        /// on it.
         case skewClient
         case driftClient
         /// Messages between `clients` and `nodes` take up to `amount` longer.
@@ -50,8 +50,8 @@ package struct Fault: Hashable, Sendable {
         case setCounters
         /// Fencing counters that are older than `amount` are deleted, as `redlock admin forget-counters` does.
         case forgetCounters
-        /// The node's persistence changes to `text`, a ``SimulationOptions/Persistence``, and back after `duration`. If the
-        /// node is down, the change applies at its next start.
+        /// The node's persistence changes to `text`, a ``SimulationOptions/Persistence``, and back after `duration`. If
+        /// the node is down, the change applies at its next start.
         case persist
         /// The node's address leads to a replica that is `amount` behind. After `duration` the replica is promoted, and
         /// keeps its connections.
@@ -73,8 +73,8 @@ package struct Fault: Hashable, Sendable {
         /// An operator checks who holds the resource `amount`, and after `duration` takes the lock away from that
         /// holder by its owner ID, as `redlock break` does.
         case breakLock
-        /// A replica that is `amount` behind takes the node's address. For `duration`, the old primary goes on answering the
-        /// connections that it has.
+        /// A replica that is `amount` behind takes the node's address. For `duration`, the old primary goes on
+        /// answering the connections that it has.
         case switchover
         /// The process is down for `duration`, and returns with all its data.
         case restart
@@ -157,7 +157,8 @@ package struct Fault: Hashable, Sendable {
 }
 
 extension [Fault] {
-    /// The latest fault of this kind that a node or a client has at this time. The end of one fault must not end another.
+    /// The latest fault of this kind that a node or a client has at this time. The end of one fault must not end
+    /// another.
     package func inForce(_ kind: Fault.Kind, on index: Int, at time: Int64) -> Fault? {
         last { $0.kind == kind && ($0.at..<$0.end).contains(time) && ($0.nodes + $0.clients).contains(index) }
     }

@@ -1,13 +1,14 @@
 import RedlockCommandSupport
 
 extension FaultSchedule {
-    /// The most faults of a run that can name the holder. Each costs a simulation.
+    /// The maximum number of faults in a run that target whichever client holds the lock. Finding the holder takes one
+    /// extra simulation for each such fault.
     static let holderFaultLimit = 100
 
     /// Names the client of each fault that awaits the holder, and drops the fault if nobody holds a lock then.
     ///
-    /// A run does not depend on later faults. So a simulation up to the fault shows who will hold the lock, and the result is an ordinary
-    /// schedule that can be saved and shrunk.
+    /// A run does not depend on later faults. So a simulation up to the fault shows who will hold the lock, and the
+    /// result is an ordinary schedule that can be saved and shrunk.
     func findingHolders() throws -> FaultSchedule {
         guard faults.count(where: \.awaitsHolder) <= Self.holderFaultLimit else {
             throw UsageError("more than \(Self.holderFaultLimit) faults name the holder; lower --duration")

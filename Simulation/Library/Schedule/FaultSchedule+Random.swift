@@ -3,9 +3,9 @@ import RedlockCore
 extension FaultSchedule {
     package init(random seed: UInt64, profile: Profile) { self.init(random: seed, profile: profile) { _ in } }
 
-    /// Draws a schedule from a seed: first the run's knobs, then its faults, one kind after the other.
+    /// Generates a random schedule from a seed: first the run's options, then the faults, one kind at a time.
     ///
-    /// - Parameter fit: Changes the knobs before the faults are drawn.
+    /// - Parameter fit: Changes the options before the faults are generated.
     package init(random seed: UInt64, profile: Profile, fitting fit: (inout SimulationOptions) throws -> Void)
         rethrows
     {
@@ -218,7 +218,8 @@ extension SimulationOptions {
         replicas = random.choose([.following, .following, .lagging, .hidden])
     }
 
-    /// Draws every setting of the lock, because some bugs show only with two nodes, short TTLs and long delays together.
+    /// Draws every setting of the lock, because some bugs show only with two nodes, short TTLs and long delays
+    /// together.
     mutating func drawSettings(_ random: inout Randomness, profile: Profile) {
         driftPartsPerMillion = random.choose([10_000, 10_000, 1_000, 50_000])
         connectTimeout = Self.milliseconds(1_000)
@@ -279,7 +280,8 @@ extension SimulationOptions {
         logTime = random.choose([0, Self.milliseconds(random.within(1...2_000))])
     }
 
-    /// Draws few nodes, as most users have, and long holds. In half of the runs, all clients but the first are short-lived.
+    /// Draws few nodes, as most users have, and long holds. In half of the runs, all clients but the first are
+    /// short-lived.
     mutating func drawRestarts(_ seed: UInt64) {
         var random = Randomness(seed: seed, purpose: .options, index: 6)
         nodes = random.choose([1, 1, 3, 5])

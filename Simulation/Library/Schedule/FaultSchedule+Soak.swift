@@ -1,5 +1,5 @@
 extension FaultSchedule {
-    /// The length of the periods for which the faults of a soak are drawn, in nanoseconds.
+    /// The length of one period of a soak test, in nanoseconds. Each period has a new random choice of faults.
     private static let period = SimulationOptions.milliseconds(20_000)
     /// In how many of 1000 periods a kind of fault is left out.
     private static let leftOutOfPeriod: Int64 = 500

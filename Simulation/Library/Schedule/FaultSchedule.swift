@@ -1,4 +1,4 @@
-/// Everything that decides a run: the seed for the random numbers, the options, and the faults.
+/// All inputs that determine a run: the random seed, the options, and the faults.
 package struct FaultSchedule: Hashable, Sendable {
     package var seed: UInt64
     package var options = SimulationOptions()

@@ -1,7 +1,8 @@
-/// The workload that a user has described. Simulated clients and real ones follow the same.
+/// A workload that the user has described. Simulated and real clients run the same workload.
 ///
-/// Requests arrive on time whether or not earlier ones were answered, so an outage fails as many as it would in a service. A holder
-/// works in short steps: it checks its lease, computes, and writes. Times are in nanoseconds.
+/// Requests arrive on schedule, whether or not earlier requests were answered, so an outage fails as many requests as
+/// in a real service. A holder works in short steps: it checks its lease, computes, and writes. Times are in
+/// nanoseconds.
 package struct Load: Hashable, Sendable {
     package enum Kind: String, Sendable, CaseIterable {
         case requests
@@ -70,7 +71,8 @@ package struct Arrivals: Sendable {
         Arrivals(repeats: repeats, planned: planned.drop { $0.at < time })
     }
 
-    /// Takes the next request, which may be overdue. Without a rate, it follows after the pause that `Redlock.lead` makes.
+    /// Takes the next request, which may be overdue. Without a rate, the request follows after the same delay as
+    /// `Redlock.lead` has between terms.
     package mutating func next(at now: Int64, using random: inout Randomness) -> Arrival? {
         guard planned.isEmpty, repeats else { return planned.popFirst() }
         return Arrival(at: now + Format.second + random.below(Format.second / 2), resource: 0)

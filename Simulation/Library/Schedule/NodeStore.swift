@@ -1,4 +1,4 @@
-/// What a node runs.
+/// The server software that a node runs.
 package enum NodeStore: String, Hashable, Sendable, CaseIterable {
     case redis
     case postgresql
@@ -19,8 +19,8 @@ extension SimulationOptions {
     /// The shortest TTL that all nodes grant, in nanoseconds.
     var shortestRequest: Int64 { has(.etcd) ? Self.shortestInEtcd : Self.milliseconds(10) }
 
-    /// How much longer than its TTL an etcd may keep a key, in nanoseconds: a lease has keys of one second, lasts whole seconds, and
-    /// is checked twice a second.
+    /// How much longer than its TTL an etcd may keep a key, in nanoseconds: a lease has keys of one second, lasts whole
+    /// seconds, and is checked twice a second.
     static var overtimeInEtcd: Int64 { milliseconds(2_500) }
 
     /// How long a healthy node takes for a transaction, and a client of MariaDB to notice a release; in nanoseconds.

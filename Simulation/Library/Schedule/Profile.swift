@@ -1,4 +1,4 @@
-/// The kinds of faults in a random schedule.
+/// A named set of the kinds of faults that a random schedule may contain.
 package enum Profile: String, Hashable, Sendable, CaseIterable {
     /// Only faults that the algorithm must withstand.
     case tolerated
@@ -20,7 +20,8 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
     case modes
     /// The tolerated faults and failovers, in runs where some nodes are PostgreSQL, MariaDB or etcd.
     case stores
-    /// Restarts, failovers and deposed primaries with the quarantine on. In half of the runs, processes are short-lived.
+    /// Restarts, failovers and deposed primaries with the quarantine on. In half of the runs, processes are
+    /// short-lived.
     case restarts
 
     /// The kinds of faults. A seed may leave out each of them.

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// How the clients of a run use a resource.
+/// The kind of lock that the clients of a run take on a resource.
 package enum ResourceUse: String, Hashable, Sendable, CaseIterable {
     /// As an exclusive lock.
     case plain
@@ -27,7 +27,8 @@ extension SimulationOptions {
     /// The resources that are locked together.
     var together: [Int] { uses.indices.filter { uses[$0] == .several } }
 
-    /// The resource that stands for this one in what the checker is told. Of those that are locked together, it is the first.
+    /// The resource that stands for this one in what the checker is told. Of those that are locked together, it is the
+    /// first.
     func representative(_ resource: Int) -> Int { use(of: resource) == .several ? together[0] : resource }
 
     /// How often a run of a job may fail.
@@ -47,12 +48,12 @@ extension Randomness {
             return (.exclusive, chance(perMille: 700) ? Nanoseconds(1 + below(options.memory)) : nil)
         case .shared: return (chance(perMille: options.readers) ? .shared : .exclusive, nil)
         case .permits: return (.permit(0, of: UInt16(options.permits)), nil)
-        // Whoever wants one name asks for a plain lock.
+        // A request for a single resource uses a plain lock.
         case .several: return (.exclusive, nil)
         }
     }
 
-    /// Draws the names of a request from resources that are locked together, sorted.
+    /// Returns a random, sorted, non-empty subset of `together`: the resources that one request locks together.
     mutating func names(_ together: [Int]) -> [Int] {
         let wanted = within(1...Int64(together.count))
         var names = together

@@ -1,9 +1,10 @@
 import RedlockCore
 
-/// A change of the list of nodes while the clients run: from the old list to both, and from both to the new one.
+/// A change of the node list while the clients run, in two stages: from the old list to both lists, and from both lists
+/// to only the new list.
 ///
-/// Each client's process is replaced at its own times, and the new process has the next lists. The contract is that no
-/// client has the new list alone until a TTL after the last one has got both.
+/// Each client process is restarted at its own time for each stage, with the lists of that stage. The contract: no
+/// client uses only the new list until one TTL after the last client has switched to both lists.
 package struct Rollout: Hashable, Sendable {
     /// A mistake of the people who roll the list out.
     enum Mistake: Sendable {

@@ -1,9 +1,9 @@
 package import RedlockCore
 
-// The times of the quarantine in a run, in nanoseconds.
+// The durations related to the quarantine in a run, in nanoseconds.
 
 extension SimulationOptions {
-    /// For how long votes count after a confirmation, at most.
+    /// The maximum time after a primary check for which a node's votes count.
     static let primaryCheckLifetime = milliseconds(2_500)
     /// The time between two dials of a client that suspects no failover.
     static let dialInterval = milliseconds(16_000)
@@ -31,7 +31,8 @@ extension SimulationOptions {
         return times
     }
 
-    /// The times of a client whose leases have this TTL, and are renewed. The formula is the simulator's own, because the library's is under test.
+    /// The times of a client whose leases have this TTL, and are renewed. The formula is the simulator's own, because
+    /// the library's is under test.
     func quarantineTimes(of client: Int, ttl: Int64) -> QuarantineTimes {
         var times = quarantineTimes(of: client)
         guard runsJobs(client) else { return times }

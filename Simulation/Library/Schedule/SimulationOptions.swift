@@ -2,7 +2,7 @@ import RedlockCore
 
 /// The parameters of a run: everything about a run except the faults and the random numbers.
 ///
-/// The settings of the lock default to the library's. Times are in nanoseconds .
+/// The settings of the lock have the same defaults as in the library. Times are in nanoseconds.
 package struct SimulationOptions: Hashable, Sendable {
     /// What each server says about its replica.
     package enum Replicas: String, Hashable, Sendable, CaseIterable {
@@ -68,7 +68,8 @@ package struct SimulationOptions: Hashable, Sendable {
     package var retryDelay = Settings.standard.retryDelay.count
     package var retryJitter = Settings.standard.retryJitter.count
     package var fallbackDelay = Settings.standard.fallbackDelay.count
-    /// The least in-flight limit of a client for a node, in commands; zero for the library's. The greatest keeps its ratio to it.
+    /// The least in-flight limit of a client for a node, in commands; zero for the library's. The greatest keeps its
+    /// ratio to it.
     package var inFlightLimit = 0
     /// How long after its decision a client writes a command.
     package var writeDelay: Int64 = 0
@@ -125,7 +126,7 @@ package struct SimulationOptions: Hashable, Sendable {
     package var checkToWrite = milliseconds(1) / 10
     /// The workload that a user has described; nil for random workers, or a script.
     package var load: Load?
-    /// The longest pause of a worker between two locks.
+    /// The longest idle time of a worker between two locks.
     package var think = milliseconds(500)
     /// The longest time for which a worker waits for a lock.
     package var wait = milliseconds(4_000)

@@ -1,7 +1,7 @@
-/// One clock of one process: maps true time to readings.
+/// A simulated clock of one process, which maps true time to clock readings.
 ///
-/// True time and readings are whole nanoseconds; the rate is in parts per billion off true time. So a run is the same
-/// on every machine, and the time of a reading can be computed from the reading.
+/// True time and readings are whole nanoseconds, and the rate is the deviation from true time in parts per billion.
+/// With integers, a run is the same on every machine, and a reading can be converted back to true time.
 package struct Clock: Sendable {
     /// Practically never, but safe to add to.
     package static let never = Int64.max / 4

@@ -1,4 +1,5 @@
-/// The events to come, ordered by time. Events of the same time come out in the order in which they were added.
+/// The pending events of a simulation, ordered by time. Events with the same time keep the order in which they were
+/// added.
 struct EventQueue: Sendable {
     enum Kind: UInt8, Sendable {
         /// Bytes arrive at a node; a connection and its generation.

@@ -1,10 +1,10 @@
 import RedlockCore
 internal import RedlockNodeModel
 
-/// The faults of a schedule: what each changes in the other parts of the run when it begins, and when it ends.
+/// Applies the faults of a schedule to the clients, the network and the nodes, when each fault begins and ends.
 ///
-/// Several faults of one kind may be in force at once. So most of them add to a sum, a count or a list when they begin,
-/// and take their share away when they end.
+/// Several faults of one kind may be active at once. So most faults add to a sum, a count or a list when they begin,
+/// and undo only their own contribution when they end.
 struct Faults: Sendable {
     private let faults: [Fault]
     /// The settings that apply again after a fault.

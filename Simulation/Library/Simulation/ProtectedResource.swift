@@ -1,5 +1,5 @@
-/// The protected resource. It refuses a write whose token is lower than one it has seen. It accepts every write without
-/// a token.
+/// The resource that lock holders write to. The resource rejects a write whose fencing token is lower than the highest
+/// token so far, and accepts every write without a token.
 struct ProtectedResource: Sendable {
     /// The highest fencing token of a write so far, for each resource.
     private var highestTokens: [Int64]

@@ -2,8 +2,8 @@ import RedlockPlatform
 
 /// A stream of pseudo-random numbers: SplitMix64 (Steele, Lea, Flood 2014).
 ///
-/// Every entity has its own stream for every purpose, so that the draws of one do not change those of another. If a
-/// fault is removed from a schedule, the delays of all other messages stay the same as far as possible.
+/// Every entity has a separate stream for every purpose, so that drawing from one stream does not affect the others. If
+/// a fault is removed from a schedule, the delays of all other messages stay the same as far as possible.
 package struct Randomness: RandomNumberGenerator, Sendable {
     private var generator: SplitMix64
 
@@ -61,7 +61,8 @@ package struct Randomness: RandomNumberGenerator, Sendable {
         return min(high, within(start...(2 * start - 1)))
     }
 
-    /// The times of independent events from 0 up to `end`. They are whole microseconds, which hides how a platform rounds `log`.
+    /// The times of independent events from 0 up to `end`. They are whole microseconds, which hides how a platform
+    /// rounds `log`.
     mutating func poissonTimes(meanInterval: Int64, until end: Int64) -> [Int64] {
         var times: [Int64] = []
         var time: Int64 = 0

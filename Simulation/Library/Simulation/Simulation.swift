@@ -1,13 +1,13 @@
 /// A simulated run: clients that run the library's engine, nodes, the network between them, and faults.
 ///
-/// One run is one value, one thread and one seed. Everything that happens is an event of the ``Timeline``. The run
-/// gives each event to the part that it concerns:
+/// A run keeps all state in this value, uses one thread, and derives all randomness from one seed. Everything that
+/// happens is an event of the ``Timeline``. The simulation dispatches each event to one of these components:
 ///
-/// - ``Clients``: processes with an engine each, and the workers in them that take locks;
-/// - ``Network``: connections between clients and nodes, and how long messages take;
-/// - ``Cluster``: nodes, which execute commands;
-/// - ``Faults``: how the faults of the schedule change the other parts;
-/// - ``ProtectedResource``: where the holders of locks write.
+/// - ``Clients``: the client processes, each with an engine and with workers that acquire locks;
+/// - ``Network``: the connections between clients and nodes, and the delays of messages;
+/// - ``Cluster``: the nodes, which execute commands;
+/// - ``Faults``: applies the faults of the schedule to the other components;
+/// - ``ProtectedResource``: receives the writes of lock holders.
 package struct Simulation {
     package let schedule: FaultSchedule
     var timeline: Timeline

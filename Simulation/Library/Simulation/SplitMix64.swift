@@ -1,4 +1,5 @@
-/// Steele, Lea and Flood's SplitMix64: small, fast, and the same numbers from the same seed on every machine. Not for secrets.
+/// The SplitMix64 random number generator (Steele, Lea and Flood): small, fast, and reproducible from a seed on every
+/// machine. Not cryptographically secure.
 package struct SplitMix64: RandomNumberGenerator, Sendable {
     /// The whole state. Each draw adds a constant to it, so equal states have made the same number of draws.
     package private(set) var state: UInt64
@@ -18,8 +19,8 @@ package struct SplitMix64: RandomNumberGenerator, Sendable {
 }
 
 extension SplitMix64 {
-    /// A whole number from 0 up to `limit`, `limit` excluded. The bias of the multiplication is below 2^-32 for limits below
-    /// 2^32.
+    /// A whole number from 0 up to `limit`, `limit` excluded. The bias of the multiplication is below 2^-32 for limits
+    /// below 2^32.
     @inline(__always)
     package mutating func below(_ limit: Int64) -> Int64 {
         precondition(limit > 0, "a range to draw from must not be empty")

@@ -1,7 +1,7 @@
-/// The time of a run, the events to come, and the record of what has happened.
+/// The current time of a run, the pending events, and the history so far.
 ///
-/// All parts of a ``Simulation`` get the timeline when something happens to them. They read the time from it, add events to
-/// it, and record what they do.
+/// Each component of a ``Simulation`` is passed the timeline when it handles an event. The component uses the timeline
+/// to read the time, to schedule events, and to record its actions.
 struct Timeline: Sendable {
     /// The true time, in nanoseconds since the start of the run. Clients and nodes know only their own clocks.
     private(set) var now: Int64 = 0

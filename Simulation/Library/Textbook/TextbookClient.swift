@@ -1,8 +1,9 @@
 import RedlockCore
 
-/// Takes the place of the library's `Engine` in a simulated process, and connects each ``TextbookLock`` to the nodes.
+/// Replaces the library's `Engine` in a simulated process, and connects each ``TextbookLock`` to the nodes.
 ///
-/// Like an ordinary Redis client, it dials a node when it has a command for it, and closes a connection that does not answer in time.
+/// Like an ordinary Redis client, this client connects to a node when it has a command to send, and closes the
+/// connection when a reply times out.
 struct TextbookClient {
     private struct Pending {
         let command: Command
@@ -20,7 +21,7 @@ struct TextbookClient {
     private let options: SimulationOptions
     private var nodeStates: [NodeState]
     private var locks: [TextbookLock] = []
-    /// Counts the locks and the connections, to name them.
+    /// A counter that generates session IDs and connection IDs.
     private var serial: UInt32 = 0
     private var now = Instant.distantPast
     private var directives: [Directive] = []

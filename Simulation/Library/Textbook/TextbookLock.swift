@@ -1,12 +1,14 @@
 import RedlockCore
 
-/// One lock by "The Redlock Algorithm" on the page "Distributed Locks with Redis" of the Redis documentation. The numbers are its steps.
+/// One lock request, implemented as in the section "The Redlock Algorithm" of "Distributed Locks with Redis" in the
+/// Redis documentation. The step numbers in the comments below refer to that section.
 ///
-/// It shares no decision with the library. Where the page leaves a choice, it renews after a third of the TTL,
-/// and gives up a lease when it expires or when too many nodes say that the key is gone.
+/// This implementation shares no decision logic with the library. Where the documentation leaves a choice, the lease is
+/// renewed after a third of the TTL, and is given up when it expires or when too many nodes report that the key is
+/// missing.
 struct TextbookLock {
     enum Action {
-        /// Send this to all nodes, and pass their votes to ``count(_:in:at:)`` with the current ``round``.
+        /// Send the command to all nodes, and pass their votes to ``count(_:in:at:)`` with the current ``round``.
         case broadcast(Verb)
         case tell(CallerAnswer)
     }
@@ -16,9 +18,9 @@ struct TextbookLock {
     }
 
     struct Settings: Hashable {
-        /// How many nodes must agree; nil for a majority.
+        /// The number of nodes that must grant the lock; nil for a majority.
         var quorum: Int?
-        /// In nanoseconds.
+        /// The range of the random delay before a retry, in nanoseconds.
         var retryDelay = 0...200 * Format.millisecond
     }
 
@@ -34,10 +36,10 @@ struct TextbookLock {
     private var start = Instant.distantPast
     private var votes: [Vote] = []
     private var validUntil = Instant.distantPast
-    /// The random value of the key.
+    /// The random value that the current attempt stores in the key.
     private(set) var value = OwnerID.anonymous
     private(set) var round = 0
-    /// When ``wake(at:)`` is due.
+    /// The time at which ``wake(at:)`` must be called next.
     private(set) var deadline = Instant.distantPast
 
     init(_ id: SessionID, request: AcquireRequest, nodes: Int, options: SimulationOptions, seed: UInt64) {
@@ -58,7 +60,7 @@ struct TextbookLock {
     mutating func wake(at now: Instant) -> [Action] {
         switch phase {
         case .waiting:
-            // 1 and 2: note the time, and send SET NX PX with the same random value to all nodes.
+            // Steps 1 and 2: note the time, and send `SET NX PX` with the same random value to all nodes.
             value = OwnerID(using: &random)
             return begin(.acquiring, with: .acquire(milliseconds: request.ttl.millisecondsRoundedUp), at: now)
         case .acquiring: return endAttempt(at: now)
@@ -75,7 +77,7 @@ struct TextbookLock {
     }
 
     private mutating func endAttempt(at now: Instant) -> [Action] {
-        // 3 and 4: the lock needs a quorum, and is valid for the TTL less the time that has passed and the drift.
+        // Steps 3 and 4: the lock needs a quorum, and is valid for the TTL minus the elapsed time and the clock drift.
         validUntil = start + request.ttl - drift
         if hasQuorum, now < validUntil {
             hold()
@@ -83,7 +85,7 @@ struct TextbookLock {
                 .tell(.granted(id, Grant(validUntil: validUntil, attempts: round, tally: Tally(nodes: nodes)), value))
             ]
         }
-        // 5: unlock all nodes, and retry after a random delay.
+        // Step 5: unlock all nodes, and retry after a random delay.
         guard now < request.deadline else {
             let isTaken = !hasQuorum && votes.count { !$0.isFailure } >= quorum
             return giveUp(isTaken ? .heldByAnother : .unavailable)
@@ -93,7 +95,8 @@ struct TextbookLock {
         return [.broadcast(.release())]
     }
 
-    /// "Extending the lock": a script renews the key where it still has our value.
+    /// Starts a renewal, as in the section "Extending the lock": a script renews the key on each node where it still
+    /// has our value.
     mutating func extend(at now: Instant) -> [Action] {
         phase == .holding
             ? begin(.extending, with: .extend(milliseconds: request.ttl.millisecondsRoundedUp), at: now) : []
@@ -107,7 +110,8 @@ struct TextbookLock {
         return hasQuorum ? [.tell(.extended(id, validUntil: validUntil, callers: []))] : []
     }
 
-    /// "Releasing the lock": a script deletes the key on all nodes, where it has our value.
+    /// Releases the lock, as in the section "Releasing the lock": a script deletes the key on each node where it still
+    /// has our value.
     mutating func release() -> [Action] {
         phase = .over
         return [.broadcast(.release()), .tell(.released(id))]

@@ -4,10 +4,10 @@ internal import RedlockJSON
 internal import RedlockPlatform
 internal import RedlockServers
 
-/// Another library's lock, behind a program that speaks the protocol of docs/guides/adapters.md.
+/// Drives another lock library through an adapter program, which implements the protocol in docs/guides/adapters.md.
 ///
-/// The program runs in the process group of the client that drives it, so a fault pauses or kills both. Whatever breaks the protocol
-/// ends the whole run, because its result would say nothing about the library.
+/// The program runs in the process group of the client that drives it, so a fault pauses or kills both processes. A
+/// protocol violation aborts the whole run, because the result would prove nothing about the library.
 final class Adapter: LockUnderTest {
     /// How many pings may stay unanswered. They are counted and not timed, so that the pause of a client is no hang.
     private static let missedPingLimit = 100
@@ -29,8 +29,8 @@ final class Adapter: LockUnderTest {
     private let output: Output
     private let onRenewal: @Sendable () -> Void
 
-    /// The command line that starts the program in the background, and then becomes the command line that follows it. That process
-    /// writes to the program on descriptor 3, and reads from it on descriptor 4.
+    /// The command line that starts the program in the background, and then becomes the command line that follows it.
+    /// That process writes to the program on descriptor 3, and reads from it on descriptor 4.
     static func launcher(for command: String, nodes: [String], pipes: String) -> [String] {
         let script = """
             mkfifo "$1.in" "$1.out" || exit

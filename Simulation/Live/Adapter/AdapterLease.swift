@@ -1,8 +1,8 @@
 internal import Redlock
 internal import RedlockPlatform
 
-/// One request to an ``Adapter``, and the lease that it becomes. The holder relies on it until the program reports its loss, or until
-/// the validity that the program has named is over.
+/// One lock request to an ``Adapter`` and, once granted, the lease. The holder relies on the lease until the adapter
+/// program reports a loss, or until the validity that the program reported has expired.
 final class AdapterLease: LeaseUnderTest {
     enum Event: String {
         case granted, busy, failed, renewed, lost

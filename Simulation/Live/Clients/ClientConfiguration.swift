@@ -3,7 +3,7 @@ internal import RedlockCore
 internal import RedlockSimulation
 
 extension Redlock.Configuration {
-    /// The configuration of one client of a live run.
+    /// Creates the configuration for one client of a live run.
     init(_ schedule: FaultSchedule, client: Int) {
         let options = schedule.options
         let times = options.quarantineTimes(of: client)

@@ -1,4 +1,4 @@
-/// A line that a client process reads.
+/// An instruction to a client process of a live run, sent as one line on the process's standard input.
 enum ClientOrder: Hashable, Sendable {
     case acquire(worker: Int, resource: Int, ttl: Int64, wait: Int64, autoRenew: Bool)
     case extend(worker: Int, ttl: Int64)

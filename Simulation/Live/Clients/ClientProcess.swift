@@ -5,8 +5,8 @@ internal import RedlockPlatform
 internal import RedlockServers
 internal import RedlockSimulation
 
-/// A client: a separate process that uses the library like any service. It reports the results of its workers, and
-/// obeys the orders on its standard input.
+/// A client of a live run: a separate process that uses the library as a real service would. The process executes the
+/// ``ClientOrder``s on its standard input, and reports the results of its workers.
 package enum ClientProcess {
     package struct BadConfiguration: Error {}
 

@@ -1,4 +1,4 @@
-/// A line that a client process writes: an action or a result of one of its workers, with its time.
+/// One line of output from a client process of a live run: a worker's action or result, with a timestamp.
 struct ClientReport: Hashable, Sendable {
     enum Kind: String, Sendable {
         /// All nodes are connected.

@@ -2,10 +2,10 @@ internal import Redlock
 internal import RedlockPlatform
 internal import RedlockSimulation
 
-/// A worker of a client process. It locks, works, writes, extends, unlocks, thinks, and starts again; or it follows
-/// orders.
+/// A worker in a client process of a live run. The worker either executes ``ClientOrder``s, or repeats a cycle: acquire
+/// a lock, work, write, extend, release, and stay idle.
 ///
-/// The simulated run has the same worker in `Worker` and `Clients+Workers`.
+/// The simulated counterpart is in `Worker` and `Clients+Workers`.
 final class Contender: Sendable {
     /// A lease that the worker holds, by its number in this process.
     private struct Holding {

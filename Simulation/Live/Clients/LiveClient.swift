@@ -3,9 +3,10 @@ internal import RedlockPlatform
 internal import RedlockServers
 internal import RedlockSimulation
 
-/// Manages one client process: starts it, gives it orders, pauses it, kills it, and starts it again.
+/// Manages one client process of a live run: starts, pauses, kills and restarts the process, and sends it
+/// ``ClientOrder``s.
 ///
-/// Only one thread at a time uses it, except for the members marked "from any thread".
+/// Not thread-safe, except for the members marked "from any thread".
 final class LiveClient: @unchecked Sendable {
     let index: Int
     let proxy: LinkProxy

@@ -1,6 +1,6 @@
 internal import Redlock
 
-/// What the workers of a live run lock with: this library, or an ``Adapter`` to another one.
+/// The lock library that the workers of a live run use: this library, or another library through an ``Adapter``.
 protocol LockUnderTest: Sendable {
     /// Throws a `RedlockError` whose code says why there is no lease, or `CancellationError`.
     func lease(on key: String, ttl: Duration, wait: Duration, autoRenew: Bool) async throws -> any LeaseUnderTest

@@ -3,7 +3,8 @@ internal import RedlockSimulation
 
 /// Runs ``Rule``s against one lock library.
 package struct ConformanceCheck: Sendable {
-    /// A longer stall of the machine makes a run inconclusive, in nanoseconds. Steps whose order decides a failure are at least this far apart.
+    /// A longer stall of the machine makes a run inconclusive, in nanoseconds. Steps whose order decides a failure are
+    /// at least this far apart.
     private static let longestStall = 200 * Format.millisecond
     /// How often a rule is tried while its result is inconclusive.
     private static let tries = 3

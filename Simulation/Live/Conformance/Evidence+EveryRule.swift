@@ -1,6 +1,6 @@
 internal import RedlockSimulation
 
-// Mistakes that fail a rule whatever its subject is.
+// Checks for mistakes that fail any conformance rule, whatever the rule itself tests.
 
 extension Evidence {
     /// Nil if the run shows none of these mistakes.

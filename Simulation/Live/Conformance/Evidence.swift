@@ -1,7 +1,7 @@
 internal import RedlockSimulation
 
-/// What the clients and the nodes have shown in the run of a ``Rule``. Clients and locks count from 1, as in its script. Times are nanoseconds
-/// since the start.
+/// The observed behaviour of the clients and the nodes during the run of a ``Rule``. Clients and locks are numbered
+/// from 1, as in the rule's script. Times are nanoseconds since the start.
 struct Evidence {
     /// A grant or a renewal.
     struct Promise {
@@ -58,7 +58,8 @@ struct Evidence {
         let milliseconds: Int64
 
         var isNever: Bool { milliseconds == -1 }
-        /// The latest time at which the key can be due to expire. A missing key has a PTTL of -2, so it has just expired.
+        /// The latest time at which the key can be due to expire. A missing key has a PTTL of -2, so it has just
+        /// expired.
         var time: Int64 { isNever ? .max : seenAt + min(milliseconds, Int64(Int32.max)) * Format.millisecond }
     }
 
@@ -245,7 +246,8 @@ extension Evidence {
         guard request.namesValidity else { throw Finding(.notApplicable, "the adapter reports no valid_until_ms") }
     }
 
-    /// By how much a promise outlasts the keys of a quorum. Nil if it does not, or if the lease or the run has ended right after it.
+    /// By how much a promise outlasts the keys of a quorum. Nil if it does not, or if the lease or the run has ended
+    /// right after it.
     ///
     /// Each reading is an upper bound of the expiry, so a slow machine cannot cause an excess.
     func excess(of promise: Promise, in request: Request) throws -> Int64? {

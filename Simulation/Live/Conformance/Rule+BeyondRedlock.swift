@@ -1,6 +1,7 @@
 internal import RedlockSimulation
 
-// Faults that the algorithm does not promise to survive. In each, one client holds the lock and renews it, while another waits.
+// Conformance rules for faults that Redlock does not promise to survive. In each rule, one client holds and renews the
+// lock, while another client waits.
 
 extension Rule {
     static let beyondRedlock = [

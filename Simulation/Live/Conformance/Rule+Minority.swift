@@ -1,6 +1,6 @@
 internal import RedlockSimulation
 
-// Redlock's main promise: the lock works while a minority of the nodes is down.
+// Conformance rules for Redlock's main promise: the lock works while a minority of the nodes is down.
 
 extension Rule {
     /// Client 1 asks for a free lock during the fault. Client 2 holds another lock, for which client 3 waits.

@@ -1,6 +1,7 @@
 internal import RedlockSimulation
 
-// Requirements that the algorithm's description takes for granted, and that published libraries have broken.
+// Conformance rules for requirements that the description of Redlock leaves implicit, and that published libraries have
+// violated.
 
 extension Rule {
     static let pitfalls = [uniqueOwner, errorReply, leaseEnd, afterRestart, afterCrash]
@@ -75,7 +76,8 @@ extension Rule {
             return Mistake("client 2 still relied on its lock after a whole TTL of error replies", lock: 2, at: limit)
         })
 
-    /// An error of 1 % is 600 ms in the grant of client 1, and 120 ms in a renewal. Client 3 also has to subtract the time of its renewals.
+    /// An error of 1 % is 600 ms in the grant of client 1, and 120 ms in a renewal. Client 3 also has to subtract the
+    /// time of its renewals.
     private static let leaseEnd = Rule(
         name: "lease-end", summary: "the validity of a grant or a renewal must end before the keys expire",
         script: { nodes in
@@ -108,8 +110,8 @@ extension Rule {
             return nil
         })
 
-    /// One request meets the outage. Three follow it, because a connection from before the restart may fail one of them.
-    /// Lock 3 then shows whether the script for a release is loaded again.
+    /// One request meets the outage. Three follow it, because a connection from before the restart may fail one of
+    /// them. Lock 3 then shows whether the script for a release is loaded again.
     private static let afterRestart = Rule(
         name: "after-restart", summary: "a free lock must be granted one TTL after a restart",
         script: { nodes in

@@ -1,7 +1,10 @@
 internal import RedlockSimulation
 
-// What the algorithm requires: https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/
-// Many libraries connect at their first request. So where timing matters, a client begins by taking another lock.
+// Conformance rules for the requirements of the Redlock algorithm:
+// https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/
+//
+// Many libraries connect only at their first request. So where timing matters, a client first acquires a different
+// lock, to open its connections.
 
 extension Rule {
     static let required =
@@ -103,8 +106,8 @@ extension Rule {
             return nil
         })
 
-    /// The key is deleted, because many libraries do not renew a lease that has expired by their own clock. The key of client 2 is due to
-    /// expire by 9.5 s. A renewal by client 1 would keep it until 10.9 s at least.
+    /// The key is deleted, because many libraries do not renew a lease that has expired by their own clock. The key of
+    /// client 2 is due to expire by 9.5 s. A renewal by client 1 would keep it until 10.9 s at least.
     private static let renewalOwner = Rule(
         name: "renewal-owner", summary: "a renewal may extend only a key that has the client's own random value",
         script: { nodes in
@@ -131,7 +134,8 @@ extension Rule {
                     at: run.request(of: 3).askedAt) : nil
         })
 
-    /// Client 1 dies before it gets any reply. Client 3 is so far away that a gap between two of its commands shows on the nodes.
+    /// Client 1 dies before it gets any reply. Client 3 is so far away that a gap between two of its commands shows on
+    /// the nodes.
     private static let atomicExpiry = Rule(
         name: "atomic-expiry", summary: "one command must set the key and its expiry, as SET NX PX does",
         script: { nodes in

@@ -1,9 +1,11 @@
 internal import RedlockSimulation
 
-/// One question of `redlock-sim check`: a short script for real servers, and a judge of what the library has done in it.
+/// One conformance test of `redlock-sim check`: a short script for real servers, and a function that judges the
+/// library's behaviour in the run.
 ///
-/// Libraries differ in their timeouts and retries, so a script does not always create the situation that it aims at. The rule: *a library
-/// fails only on evidence of the bug. If the situation did not arise, or the machine has stalled, the result is inconclusive.*
+/// Libraries differ in their timeouts and retries, so a script does not always create the intended situation. The rule:
+/// *a library fails only on evidence of the bug. If the situation did not arise, or the machine stalled, the result is
+/// inconclusive.*
 package struct Rule: Sendable {
     package let name: String
     /// What the algorithm requires, as a clause. For a fault beyond the algorithm, what happens.
@@ -14,7 +16,8 @@ package struct Rule: Sendable {
     var fewestNodes = 1
     /// The run, in the run language.
     let script: @Sendable (NodeCount) -> String
-    /// Returns what the library has done wrong; nil if nothing. It throws a ``Finding`` if the result depends on more than that.
+    /// Returns what the library has done wrong; nil if nothing. It throws a ``Finding`` if the result depends on more
+    /// than that.
     let judge: @Sendable (Evidence) throws -> Mistake?
 
     package static let all = required + beyondRedlock

@@ -1,9 +1,9 @@
 internal import CRedlockLivePage
 internal import RedlockPlatform
 
-/// Controls the wall clock and the disk of one process, as the preloaded shim presents them.
+/// Controls the wall clock and the disk behaviour that one process sees, through the preloaded library (``ClockShim``).
 ///
-/// Only one thread at a time may set it.
+/// Only one thread at a time may change the settings.
 @safe
 package final class ClockControl: @unchecked Sendable {
     package struct MapError: Error, CustomStringConvertible {

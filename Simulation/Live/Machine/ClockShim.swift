@@ -5,7 +5,8 @@ internal import RedlockSimulation
 
 /// The preloaded library that changes the wall clock of servers and clients.
 package enum ClockShim {
-    /// The path of the library. It is built beside the program, and installed in lib/redlock; `REDLOCK_CLOCK_SHIM` names another place.
+    /// The path of the library. It is built beside the program, and installed in lib/redlock; `REDLOCK_CLOCK_SHIM`
+    /// names another place.
     package static var path: String {
         if let path = environmentVariable("REDLOCK_CLOCK_SHIM") { return path }
         let installed = "\(buildFolder)/../lib/redlock/libredlock-clock.so"

@@ -1,6 +1,7 @@
 internal import RedlockPlatform
 
-/// Reads a descriptor to its end, and blocks for that long. A line of more than `limit` bytes is passed on in parts.
+/// Reads a file descriptor until end of file, and calls `body` with each line. Blocks the calling thread. A line of
+/// more than `limit` bytes may be passed in parts.
 func forEachLine(of descriptor: Int32, atMost limit: Int = .max, _ body: (String) -> Void) {
     var unread: [UInt8] = []
     var buffer = [UInt8](repeating: 0, count: 65_536)

@@ -1,7 +1,7 @@
 internal import RedlockPlatform
 
 /// The clock that all processes of a live run share: CLOCK_BOOTTIME in nanoseconds, which the library's
-/// `ContinuousClock` reads too. There is one for the whole machine, so times of different processes can be compared.
+/// `ContinuousClock` reads too. The clock is system-wide, so timestamps from different processes can be compared.
 package enum MachineClock {
     package static func now() -> Int64 { read(CLOCK_BOOTTIME) }
 

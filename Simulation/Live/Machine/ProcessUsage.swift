@@ -1,7 +1,7 @@
 internal import RedlockHost
 internal import RedlockPlatform
 
-/// The machine's resources that a process uses.
+/// The number of open file descriptors and the resident memory of a process.
 struct ProcessUsage: Sendable {
     let id: pid_t
     let descriptors: Int

@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// Measures stalls of this machine. It sleeps briefly, again and again, and records by how much it overslept.
+/// Measures stalls of this machine. A thread repeatedly sleeps for a short time, and records how late it wakes up.
 final class StallWatch: Sendable {
     private static let nap: Int64 = 5_000_000
 

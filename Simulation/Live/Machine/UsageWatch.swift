@@ -1,4 +1,5 @@
-/// Finds leaks: compares what each process uses at the end with what it used after its warm-up.
+/// Detects leaks by comparing each process's memory and file descriptors at the end of a run with its usage after a
+/// warm-up.
 struct UsageWatch {
     /// How much growth is allowed. More counts as a leak.
     private let allowedDescriptors: Int

@@ -1,6 +1,6 @@
-/// Reads the commands that a client sends to a node, and splits them into words.
+/// Parses the bytes that a client sends to a node into commands and their arguments.
 ///
-/// On the wire, a command is an array of strings ("Redis serialization protocol"). Anything else is skipped.
+/// In the Redis serialization protocol (RESP), a command is an array of strings. Any other data is skipped.
 struct CommandSniffer {
     /// No command of the library is longer than this.
     static let maximumBytes = 1 << 16
@@ -86,8 +86,8 @@ enum WireOwnerID {
         let isRelease: Bool
     }
 
-    /// Returns the owner ID and the resource of a command. A script's digest looks like an owner ID, but stands before the
-    /// resource, so it is skipped.
+    /// Returns the owner ID and the resource of a command. A script's digest looks like an owner ID, but stands before
+    /// the resource, so it is skipped.
     static func find(in words: [[UInt8]], resources: [[UInt8]: Int]) -> Match? {
         // The values of other libraries have any form, and their keys may have a prefix.
         if words.count > 3, String(decoding: words[0], as: UTF8.self).uppercased() == "SET" {

@@ -3,7 +3,7 @@ internal import RedlockPlatform
 internal import RedlockServers
 package import RedlockSimulation
 
-/// The nodes of a compose file that is already up.
+/// The nodes in the already running containers of a Docker Compose file.
 package struct ComposeCluster: Sendable {
     /// Faults that a container cannot have. Its clock is the machine's, and its disk is out of reach.
     static let impossible: Set<Fault.Kind> = [

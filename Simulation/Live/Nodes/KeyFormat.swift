@@ -1,11 +1,12 @@
 internal import RedlockServers
 internal import RedlockSimulation
 
-/// How a library turns the name of a lock into a key.
+/// The mapping from a lock's name to its key, in the library under test.
 ///
-/// Most libraries put a prefix before the name, and some keep counters or waiters in keys beside the lock. So a rehearsal on private servers
-/// takes one lock and releases it. *Of the keys that contain the name while the lock is held, the first to disappear after the release is the
-/// lock.* If there is no such key, the plain name is assumed.
+/// Most libraries put a prefix before the name, and some keep counters or waiters in additional keys. To find the
+/// lock's key, a trial run on private servers acquires one lock and releases it. *Among the keys that contain the name
+/// while the lock is held, the first key to disappear after the release is the lock's key.* If there is no such key,
+/// the key is assumed to be the name itself.
 package struct KeyFormat: Sendable {
     /// The key of the first lock.
     fileprivate var example = LiveKeys.key(of: 0)

@@ -2,13 +2,14 @@ internal import RedlockPlatform
 internal import RedlockServers
 internal import RedlockSimulation
 
-/// Reads the keys of one node periodically, outside the clients' network, and records every change.
+/// Polls the keys of one node directly, bypassing the clients' proxies, and records every change.
 final class KeyWatch: Sendable {
     /// The time between two probes, in nanoseconds.
     static let period: Int64 = 20_000_000
     /// How many probes pass between two checks of the expiries.
     private static let expiryPeriod = 25
-    /// Returns the value and the PTTL of each key. Some libraries keep a lock in a hash or a sorted set, whose type stands for the value.
+    /// Returns the value and the PTTL of each key. Some libraries keep a lock in a hash or a sorted set, whose type
+    /// stands for the value.
     private static let readScript = """
         local found = {}
         for index, key in ipairs(KEYS) do

@@ -2,7 +2,7 @@ internal import RedlockPlatform
 internal import RedlockServers
 internal import RedlockSimulation
 
-/// A replica that sees the node's changes with a delay, because a slow proxy is between them.
+/// A replica that receives its primary's changes late, because it replicates through a proxy that adds a delay.
 final class LaggingReplica {
     private let server: LocalNode
     private let proxy: LinkProxy

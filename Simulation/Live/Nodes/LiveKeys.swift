@@ -33,7 +33,8 @@ enum LiveKeys {
         isReservation(value) ? longestReservation(options) : options.ttl
     }
 
-    /// A reservation lasts as long as an entry in the wait queue, whatever the TTL is. In nanoseconds, rounded up to whole milliseconds.
+    /// A reservation lasts as long as an entry in the wait queue, whatever the TTL is. In nanoseconds, rounded up to
+    /// whole milliseconds.
     static func longestReservation(_ options: SimulationOptions) -> Int64 {
         let lifetime = Nanoseconds(2 * options.fallbackDelay) + Limits.entryMargin
         return SimulationOptions.milliseconds(lifetime.millisecondsRoundedUp)

@@ -5,10 +5,10 @@ internal import RedlockRedis
 internal import RedlockServers
 internal import RedlockSimulation
 
-/// A real server, and the faults that affect it. Faults may overlap, as in the simulated run: each kind is
-/// counted.
+/// A real server in a live run, and the faults that currently affect it. As in a simulated run, faults may overlap, so
+/// the active faults of each kind are counted.
 ///
-/// Only one thread at a time uses it, except for ``port``, ``hasDiedByItself`` and ``clockWasSetBack``.
+/// Not thread-safe, except for ``port``, ``hasDiedByItself`` and ``clockWasSetBack``.
 final class LiveNode: @unchecked Sendable {
     let index: Int
     let server: any LiveServer
@@ -320,8 +320,8 @@ final class LiveNode: @unchecked Sendable {
 
     var isRedis: Bool { !(server is LiveStore) }
 
-    /// The PTTL of a resource's key, in milliseconds; nil if the node does not answer. Another store says only whether any key is
-    /// left.
+    /// The PTTL of a resource's key, in milliseconds; nil if the node does not answer. Another store says only whether
+    /// any key is left.
     func keyExpiry(_ resource: Int) -> BlockingClient.Answer? {
         if let store = server as? LiveStore { return store.keyCount.map { .integer($0 == 0 ? -2 : 0) } }
         return current.command("PTTL", LiveKeys.key(of: resource))

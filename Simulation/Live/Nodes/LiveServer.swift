@@ -1,8 +1,8 @@
 internal import RedlockServers
 
-/// A server that can be killed, started, paused and resumed: a process of ours, or a container.
+/// A server that can be killed, started, paused and resumed: a child process or a container.
 ///
-/// Only one thread at a time uses it, except for members that only read.
+/// Not thread-safe, except for members that only read.
 protocol LiveServer: AnyObject, Sendable {
     /// The port on the loopback interface.
     var port: UInt16 { get }

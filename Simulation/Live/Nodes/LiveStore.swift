@@ -3,7 +3,8 @@ internal import RedlockPlatform
 internal import RedlockServers
 package import RedlockSimulation
 
-/// A server of another store than Redis. Nobody reads its keys before the end of a run, so the checker goes by what clients were told.
+/// A SQL or etcd server in a live run. The server's keys are not read until the run ends, so the checker relies on the
+/// results that clients received.
 final class LiveStore: LiveServer {
     private let server: any LocalServer
 

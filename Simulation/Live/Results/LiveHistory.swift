@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// All records of a run, in the order of their arrival.
+/// Collects the observations (``LiveRecord``) of a live run, in the order of their arrival.
 final class LiveHistory: Sendable {
     private struct State {
         var records: [LiveRecord] = []

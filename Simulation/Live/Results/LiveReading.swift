@@ -1,9 +1,9 @@
 internal import RedlockCore
 internal import RedlockSimulation
 
-/// Converts the records of a live run into a history for the ``Checker``, and counts what they contain.
+/// Converts the records of a live run into a history for the ``Checker``, and counts the events in the records.
 ///
-/// Times of different processes can be compared, because all processes use one clock.
+/// Timestamps from different processes can be compared, because all processes use the same clock.
 struct LiveReading {
     private let schedule: FaultSchedule
     private let options: SimulationOptions
@@ -235,8 +235,8 @@ struct LiveReading {
         latestAttempts[client * options.resources + resource] ?? -1
     }
 
-    /// Adds a grant. If a process has several workers, the wire does not show which of them made an attempt. Of what goes to other
-    /// stores than Redis, it shows nothing.
+    /// Adds a grant. If a process has several workers, the wire does not show which of them made an attempt. Of what
+    /// goes to other stores than Redis, it shows nothing.
     private mutating func takeGrant(_ report: ClientReport, id: LeaseID, caller: Int) {
         verdict.outcome.grants += 1
         while verdict.outcome.grantsPerClient.count <= id.client { verdict.outcome.grantsPerClient.append(0) }

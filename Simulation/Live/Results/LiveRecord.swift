@@ -35,8 +35,8 @@ struct LiveRecord: Sendable {
         case expiry(node: Int, resource: Int, milliseconds: Int64)
         /// A key does not expire, or expires too late.
         case strangeExpiry(node: Int, resource: Int, milliseconds: Int64)
-        /// These resources were not granted often enough after the healing. `stall` is the longest stall of this machine
-        /// meanwhile, in nanoseconds.
+        /// These resources were not granted often enough after the healing. `stall` is the longest stall of this
+        /// machine meanwhile, in nanoseconds.
         case starved(String, stall: Int64)
         /// A client did not end after an order to stop: one of its requests got no answer.
         case unanswered

@@ -1,6 +1,7 @@
 package import RedlockSimulation
 
-// Schedules for a real machine are slower, because real processes and disks take time, and no two runs are the same.
+// Slows a schedule down for a live run, because real processes and disks take time, and their timing varies from run to
+// run.
 
 extension FaultSchedule {
     /// The default factor by which all times grow.

@@ -2,7 +2,7 @@ internal import RedlockServers
 internal import RedlockSimulation
 
 extension LinkProxy {
-    /// What the proxy of one client saw on the wire.
+    /// An event that one client's proxy observed on the wire.
     enum WireEvent: Sendable {
         /// An owner ID was sent with a command.
         case ownerID(WireOwnerID.Match, node: Int)

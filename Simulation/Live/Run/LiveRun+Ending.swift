@@ -1,7 +1,7 @@
 internal import RedlockServers
 internal import RedlockSimulation
 
-// The end of a run, after the last fault: all processes end in order, and no key is left.
+// Ends a live run after the last fault: stops all processes gracefully, and checks that no key is left.
 
 extension LiveRun {
     /// - Parameter end: When the run has ended. The checker reads no later record.

@@ -4,7 +4,7 @@ internal import RedlockPlatform
 internal import RedlockServers
 internal import RedlockSimulation
 
-// Faults as they are applied to real processes and connections.
+// Applies the faults of a schedule to real processes and connections.
 
 extension LiveRun {
     struct Action {
@@ -262,8 +262,8 @@ extension LiveRun {
         for client in clients { client.proxy.change(node) { $0.port = port } }
     }
 
-    /// Records that a node lost keys. If it has a new process, clients can see this and quarantine the node, unless they are
-    /// configured not to.
+    /// Records that a node lost keys. If it has a new process, clients can see this and quarantine the node, unless
+    /// they are configured not to.
     private func recordKeyLoss(of node: Int, isSeen: Bool) {
         history.add(LiveRecord(.keysLost(node, isSeen: isSeen), at: MachineClock.now()))
     }

@@ -6,7 +6,7 @@ internal import RedlockRedis
 internal import RedlockServers
 internal import RedlockSimulation
 
-// The start of a run, before any fault: servers, networks, clients, and a check of the clocks.
+// Starts a live run, before any fault: launches the servers, the proxies and the clients, and checks the clocks.
 
 extension LiveRun {
     /// How long all clients together may take to reach all nodes at the start, in seconds.
@@ -73,7 +73,8 @@ extension LiveRun {
         }
     }
 
-    /// Declares the new servers empty, so that the run does not begin with a quarantine. As in a simulation, a run begins with a snapshot.
+    /// Declares the new servers empty, so that the run does not begin with a quarantine. As in a simulation, a run
+    /// begins with a snapshot.
     func declareEmpty() throws {
         for node in nodes where !node.isRedis {
             try MarkerEditor(NodeAddress(node.url(through: node.port, usesTLS: false)), keys: KeySpace(), for: .locks)
@@ -126,7 +127,8 @@ extension LiveRun {
         }
     }
 
-    /// Writes what the clients need of the schedule, and returns the path. Of the faults, only their own deaths change their requests.
+    /// Writes what the clients need of the schedule, and returns the path. Of the faults, only their own deaths change
+    /// their requests.
     private func writeDescription() throws -> String {
         var needed = schedule
         needed.faults.removeAll { $0.kind != .killClient }

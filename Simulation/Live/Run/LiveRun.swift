@@ -5,7 +5,7 @@ internal import RedlockPlatform
 internal import RedlockServers
 package import RedlockSimulation
 
-/// An operation that a live run cannot do, and a remedy if there is one.
+/// An error of a live run. The description includes a remedy, if there is one.
 package struct LiveError: Error, CustomStringConvertible {
     package let description: String
 

@@ -1,7 +1,7 @@
 package import RedlockSimulation
 
 extension Scenario {
-    /// Why a real server cannot run the scenario; nil if it can.
+    /// The reason why the scenario cannot run on real servers; nil if the scenario can run.
     package var obstacle: String? {
         description.settings["simulated-only"] ?? schedule.obstacle
     }

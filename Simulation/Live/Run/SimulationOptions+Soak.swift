@@ -1,8 +1,8 @@
 package import RedlockSimulation
 
 extension SimulationOptions {
-    /// 50 processes and 20 resources on five nodes, on one machine with as little as two processors. The time-outs are
-    /// longer than the usual hiccups of such a busy machine.
+    /// The options for a soak test: 50 processes and 20 resources on five nodes, on one machine with as few as two
+    /// processors. The timeouts are longer than the usual stalls of such a busy machine.
     package static var soak: SimulationOptions {
         var options = SimulationOptions()
         options.clients = 50

@@ -1,7 +1,7 @@
 internal import Dispatch
 package import RedlockPlatform
 
-/// The network between one client and one server. Times are in nanoseconds.
+/// The settings of a link: the network path between one client and one server. Times are in nanoseconds.
 package struct LinkSettings: Sendable {
     /// One way, for every message.
     package var delay: Int64 = 0
@@ -31,17 +31,17 @@ package struct LinkSettings: Sendable {
 
 /// The network of one client: a listener on the loopback interface for each server, and the connections through it.
 ///
-/// It behaves like TCP: order holds within a connection, lost messages arrive later, and what a partition keeps back arrives
-/// after it, the end of a connection too. It has one thread, which blocks for nothing but the lookup of a
+/// It behaves like TCP: order holds within a connection, lost messages arrive later, and what a partition keeps back
+/// arrives after it, the end of a connection too. It has one thread, which blocks for nothing but the lookup of a
 /// server's name.
 ///
-/// With a certificate it ends the TLS connections of its clients: servers get clear bytes, and the tap sees them. A network fault
-/// still affects the encrypted bytes between proxy and client.
+/// With a certificate it ends the TLS connections of its clients: servers get clear bytes, and the tap sees them. A
+/// network fault still affects the encrypted bytes between proxy and client.
 package final class LinkProxy: Sendable {
     /// What watches the bytes that clients send. Both closures are called on the proxy's thread.
     package struct Tap: Sendable {
-        /// Makes the inspector of a new connection to a server. The inspector gets the bytes and the time (nanoseconds of the boot
-        /// clock) and returns a mark for them, or nil.
+        /// Makes the inspector of a new connection to a server. The inspector gets the bytes and the time (nanoseconds
+        /// of the boot clock) and returns a mark for them, or nil.
         package var inspector: @Sendable (_ server: Int) -> (_ bytes: [UInt8], _ time: Int64) -> Int?
         /// Marked bytes were delivered after their client had given the connection up.
         package var late: @Sendable (_ mark: Int, _ server: Int, _ time: Int64) -> Void
@@ -96,7 +96,8 @@ package final class LinkProxy: Sendable {
         }
     }
 
-    /// One turn; false after ``stop()``. A change of a link waits for the turn: nothing after the change follows the old settings.
+    /// One turn; false after ``stop()``. A change of a link waits for the turn: nothing after the change follows the
+    /// old settings.
     private func serve(_ loop: inout ProxyLoop) -> Bool {
         shared.withLock { shared in
             guard !shared.isStopped else { return false }
@@ -116,8 +117,8 @@ package final class LinkProxy: Sendable {
         order { $0.resets.insert(node) }
     }
 
-    /// Ends the next connection to a server that sends its client more than this number of bytes: the client gets so many
-    /// bytes, and then a reset or the end of the stream.
+    /// Ends the next connection to a server that sends its client more than this number of bytes: the client gets so
+    /// many bytes, and then a reset or the end of the stream.
     package func cut(_ node: Int, after bytes: Int, byReset: Bool) {
         order { $0.cuts[node] = ProxyOrders.Cut(bytesLeft: bytes, isReset: byReset) }
     }

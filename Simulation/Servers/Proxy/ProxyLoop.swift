@@ -2,7 +2,7 @@ internal import CRedlockLinux
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// What happens once to the connections of some links.
+/// One-time actions on the connections of some links (network paths), such as a reset or a cut.
 struct ProxyOrders {
     struct Cut {
         /// What the client still gets.
@@ -59,7 +59,8 @@ struct ProxyLoop {
         var isOver = false
         var toServer = Lane()
         var toClient = Lane()
-        /// Nil for a connection without TLS. The lane to the client holds encrypted bytes, the lane to the server clear ones.
+        /// Nil for a connection without TLS. The lane to the client holds encrypted bytes, the lane to the server clear
+        /// ones.
         let security: (any ServerSecurity)?
         let inspect: (([UInt8], Int64) -> Int?)?
 
@@ -151,8 +152,8 @@ struct ProxyLoop {
         return pollfd(fd: isOpen ? descriptor : -1, events: Int16(POLLIN), revents: 0)
     }
 
-    /// Sets the timer to when the next parcel is due: `poll` counts in milliseconds, which is too coarse. A parcel that a full
-    /// socket did not take is tried again after a millisecond.
+    /// Sets the timer to when the next parcel is due: `poll` counts in milliseconds, which is too coarse. A parcel that
+    /// a full socket did not take is tried again after a millisecond.
     private func setTimer() {
         var next = Int64.max
         for connection in connections {

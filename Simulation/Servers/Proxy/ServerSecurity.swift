@@ -1,6 +1,6 @@
 internal import RedlockIO
 
-/// The certificate with which a proxy ends the TLS connections of its clients: PEM files.
+/// The PEM files of the certificate with which a proxy terminates its clients' TLS connections.
 package struct ProxyCertificate: Hashable, Sendable {
     /// The certificate and its chain.
     package let certificate: String
@@ -21,7 +21,8 @@ protocol ServerSecurity {
     func seal(_ bytes: [UInt8])
     /// Tells the client that nothing follows (close_notify).
     func close()
-    /// Changes the keys of this end, and asks the client to change its own. Does nothing before the end of the handshake.
+    /// Changes the keys of this end, and asks the client to change its own. Does nothing before the end of the
+    /// handshake.
     func renewKeys()
     /// Returns the bytes that the client must get: encrypted bytes and messages of TLS itself.
     func takeOutput() -> [UInt8]

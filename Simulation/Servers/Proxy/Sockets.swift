@@ -1,7 +1,7 @@
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// Sockets that never block.
+/// Helpers for non-blocking sockets.
 package enum Sockets {
     package struct Failure: Error, CustomStringConvertible {
         package let description: String

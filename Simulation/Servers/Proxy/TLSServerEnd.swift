@@ -1,7 +1,7 @@
 #if TLS
 internal import CRedlockOpenSSL
 
-/// OpenSSL's settings for the connections of a proxy. OpenSSL counts its users, from any thread.
+/// The OpenSSL context for the connections of a proxy. OpenSSL's reference counting of the context is thread-safe.
 @safe
 final class TLSServerContext: @unchecked Sendable {
     fileprivate let context: OpaquePointer

@@ -3,7 +3,7 @@ internal import Dispatch
 package import RedlockJSON
 internal import RedlockPlatform
 
-/// A real member of an etcd cluster: the only one, or one of several.
+/// A real etcd server: one member of a cluster of one or more members.
 package final class EtcdServer: LocalServer {
     package let process: ServerProcess
     private let keepsKeys: Bool

@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// A server of another store than Redis, on this machine. Only one thread at a time starts or ends it.
+/// A SQL or etcd server on this machine. Only one thread at a time may start or stop the server.
 package protocol LocalServer: AnyObject, Sendable {
     var process: ServerProcess { get }
     /// The URL of a client, which may use the locks and no more.
@@ -25,8 +25,8 @@ extension LocalServer {
 #if PostgreSQL || MySQL
 /// The accounts of a ``LocalSQLServer``.
 ///
-/// Every user of this machine can reach the server's port, and an administrator can run programs through the server. So each
-/// account has its own random password, which lasts as long as this process.
+/// Every user of this machine can reach the server's port, and an administrator can run programs through the server. So
+/// each account has its own random password, which lasts as long as this process.
 package struct SQLUser: Sendable {
     /// May use the table, and no more.
     package static let client = SQLUser(name: "client")
@@ -66,8 +66,8 @@ extension LocalSQLServer {
         (try? administrate("SELECT count(*) FROM redlock WHERE expires > \(Self.now)")).flatMap { Int($0) }
     }
 
-    /// Writes statements to a file that only the server's user can reach, and returns its path. A command line would show
-    /// their passwords to all users.
+    /// Writes statements to a file that only the server's user can reach, and returns its path. A command line would
+    /// show their passwords to all users.
     func writeScript(_ statements: [String]) throws -> String {
         let path = "\(process.folder)/script.sql"
         let text = statements.map { $0 + ";\n" }.joined()

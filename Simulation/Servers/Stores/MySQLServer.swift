@@ -78,7 +78,8 @@ package final class MySQLServer: LocalSQLServer {
                     product.daemon, "--no-defaults", "--datadir=\(server.data)", "--initialize-insecure",
                     "--innodb-redo-log-capacity=8M",
                 ]))
-        // Root has no password, so it may use only the socket. With --skip-name-resolve, root@localhost means just that.
+        // Root has no password, so it may use only the socket. With --skip-name-resolve, root@localhost means just
+        // that.
         let script = try server.writeScript(
             ["DROP USER IF EXISTS root@'127.0.0.1'"]
                 + SQLUser.all.map { "CREATE USER \($0.name)@'%' IDENTIFIED BY '\($0.password)'" })
@@ -125,7 +126,8 @@ extension MySQLServer {
     package static var now: String { "UTC_TIMESTAMP(6)" }
 
     package func kill() {
-        // The server tells its start in whole seconds: after a restart within the same second, it would seem to be the same.
+        // The server tells its start in whole seconds: after a restart within the same second, it would seem to be the
+        // same.
         while time(nil) <= startedBy.withLock({ $0 }) { usleep(10_000) }
         process.end(by: SIGKILL)
         if !keepsKeys { try? takeData(of: Self.template(of: product)) }

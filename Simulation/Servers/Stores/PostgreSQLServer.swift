@@ -65,8 +65,8 @@ package final class PostgreSQLServer: LocalSQLServer {
                 "-c", "max_connections=200", "-c", "shared_buffers=16MB",
             ] + settings
         ) { (try? administrate("SELECT 1", in: "postgres")) != nil }
-        // A killed server would leave its segment behind, and no server can start once the kernel's table is full. A segment that is
-        // marked for removal lasts until its last process has ended.
+        // A killed server would leave its segment behind, and no server can start once the kernel's table is full. A
+        // segment that is marked for removal lasts until its last process has ended.
         shmctl(try sharedMemoryID(), IPC_RMID, nil)
     }
 

@@ -1,8 +1,8 @@
 internal import RedlockHost
 internal import RedlockPlatform
 
-/// A server of another store than Redis, on a free port of the loopback interface, with its data in a temporary folder. It
-/// runs as a user without permissions, and ends with this process.
+/// The process of a SQL or etcd server, on a free loopback port, with its data in a temporary folder. The server runs
+/// as an unprivileged user, and is killed when this process exits.
 package final class ServerProcess: Sendable {
     package struct Failure: Error, CustomStringConvertible {
         package let description: String
@@ -103,8 +103,8 @@ package final class ServerProcess: Sendable {
         (Folder.text(of: "/proc/\(id)/task/\(id)/children") ?? "").split(separator: " ").compactMap { pid_t($0) }
     }
 
-    /// Stops the server and all its children by SIGSTOP. Until the signal has reached each of their threads, they may answer, so
-    /// this waits for that, for at most a second.
+    /// Stops the server and all its children by SIGSTOP. Until the signal has reached each of their threads, they may
+    /// answer, so this waits for that, for at most a second.
     package func pause() {
         signalAll(SIGSTOP)
         guard let server = process.withLock({ $0?.id }) else { return }

@@ -1,8 +1,8 @@
 import RedlockCore
 
-/// Each request gets one answer, and nothing is answered or attempted that nobody has asked for.
+/// Checks that no request is answered twice, and that every answer and every attempt belongs to a pending request.
 struct Answers: Monitor {
-    /// How many extensions each caller waits for.
+    /// The number of pending `extend` calls of each caller.
     private var extensions: [Int: Int] = [:]
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {

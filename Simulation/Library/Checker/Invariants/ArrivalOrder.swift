@@ -1,10 +1,12 @@
 import RedlockCore
 
-/// Without faults, waiters are served in order of arrival, across processes.
+/// Checks that, in a run without faults, waiters are served in order of arrival, even across processes.
 struct ArrivalOrder: Monitor {
-    /// By client and resource, when a request was last answered. The next request of that process reaches the nodes only then.
+    /// The time at which a request was last answered, by client and resource. The next request in that client's local
+    /// queue reaches the nodes only after this time.
     private var answeredAt: [SIMD2<Int>: Int64] = [:]
-    /// When a lease of each resource was last given up after its end. An expired key is not reserved for the head of the queue.
+    /// The last time at which a holder released a lease that had already ended, by resource. After an expiry, the lock
+    /// is not reserved for the first waiter in the queue.
     private var expiredAt: [Int: Int64] = [:]
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
@@ -24,7 +26,8 @@ struct ArrivalOrder: Monitor {
         let followsExpiry =
             run.now - expiredAt[winner.resource, default: -Clock.never] <= run.handOverBound
             || competitors.contains { $0.phase == .held }
-        // A minimum hold ends by expiry. Permits go out in order, but several at a time.
+        // Skip the check after an expiry, and for minimum holds, which end by expiry. Also skip semaphores: their
+        // permits are granted in order, but several at a time.
         guard !followsExpiry, ![.kept, .permits].contains(run.options.use(of: winner.resource)) else { return }
         for other in competitors where other.client != winner.client && isInQueues(other, in: run) {
             findings.expect(
@@ -44,7 +47,8 @@ struct ArrivalOrder: Monitor {
             run.now - max(caller.askedAt, answeredAt[[caller.client, caller.resource], default: 0]) > run.arrivalBound
         let isEnding =
             (caller.request.deadline - run.time(of: caller.client)).count < run.arrivalBound || run.isHopeless(caller)
-        // A request for several names waits in one queue only, so requests for its other names pass it.
+        // Exclude requests for several resources. Such a request waits in only one queue, so requests for its other
+        // resources may overtake it.
         return caller.phase == .waiting && isFirstInProcess && hasArrived && !isEnding
             && caller.request.mode != .several
             && caller.request.maximumAttempts == nil

@@ -1,8 +1,9 @@
 import RedlockCore
 
-/// A node is suspected only for a reason, and processes that start after the faults share one quarantine.
+/// Checks that a client warns about a node's clock or keys only with a reason, and that a process that starts after the
+/// faults joins the current quarantine instead of starting a new one.
 struct BoundedQuarantine: Monitor {
-    /// When a client first connected to each node after the last fault.
+    /// For each node, the time at which the first client connected after the last fault.
     private var metAt: [Int: Int64] = [:]
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
@@ -18,7 +19,8 @@ struct BoundedQuarantine: Monitor {
             guard run.anyFault.active == 0, let start = metAt[node], run.clients[client].beganAt > start,
                 !run.mayHaveJumped(node, for: client)
             else { return }
-            // A client that was still on a deposed primary knows of later locks, and starts the quarantine again.
+            // Allow the quarantine to end later by the lifetime of a primary check. A client can stay on the old
+            // primary for that long, and then restarts the quarantine because it has seen more recent locks.
             findings.expect(
                 end <= start + run.options.longestQuarantine + SimulationOptions.primaryCheckLifetime, .recovery,
                 else:
@@ -30,12 +32,13 @@ struct BoundedQuarantine: Monitor {
 }
 
 extension RunState {
-    /// Whether the client can have seen the node's clock gain more than 3 s, at any time in the run.
+    /// Whether the client may have seen the node's clock jump forward by more than 3 s, at any time in the run.
     func mayHaveJumped(_ node: Int, for client: Int) -> Bool {
         max(ratesDifferedAt, clients[client].stoppedUntil) >= 0 || nodes[node].clockGain(since: 0) > 3 * Format.second
     }
 
-    /// Whether the node's clock can have gained on the client's, or a key has vanished from it, at any time in the run.
+    /// Whether, at any time in the run, the node's clock may have run ahead of the client's clock, or a key has
+    /// vanished from the node. A restart, a failover or a flush counts only if the quarantine is off.
     func mayExpireEarly(_ node: Int, for client: Int) -> Bool {
         max(ratesDifferedAt, clients[client].stoppedUntil, nodes[node].unseenLossAt) >= 0
             || nodes[node].clockGain(since: 0) > 0 || !options.toleratesAmnesia && nodes[node].dataLoss != nil

@@ -1,13 +1,15 @@
 import RedlockCore
 
-/// If a client's wall clock gains on its boot clock, its machine may have been stopped, and the gain counts as elapsed time. The client
-/// must not rely on a lease that is over by that count, and must subtract the gain from an attempt that is under way.
+/// Checks how a client reacts when its wall clock advances more than its monotonic boot clock. The client's virtual
+/// machine may have been stopped, so the difference (the *gain*) counts as elapsed time. The client must not rely on a
+/// lease that has expired once the gain is added, and must subtract the gain from the validity of an attempt in flight.
 struct ClientClockGain: Monitor {
-    /// How much each client's wall clock has gained since its engine last ran.
+    /// For each client, the time that its wall clock has gained on its boot clock since its engine last ran.
     private var gains: [Int: Int64] = [:]
-    /// The last gain that each client has seen.
+    /// For each client, the time and size of the last wall-clock gain that its engine has seen.
     private var seen: [Int: (at: Int64, gain: Int64)] = [:]
-    /// The leases that must close in this turn of their engine.
+    /// The IDs of the leases that have expired by the wall clock. The engine must stop relying on them before its
+    /// current turn ends.
     private var overdue: [Int] = []
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
@@ -19,7 +21,7 @@ struct ClientClockGain: Monitor {
             let oldOffset = old.wall.reading(at: run.now) - old.clock.reading(at: run.now)
             gains[client, default: 0] += wall.reading(at: run.now) - clock.reading(at: run.now) - oldOffset
         case .after(.turnBegan(let client, let last)):
-            // Less 2 µs for the resolution of the wall clock.
+            // Subtract 2 µs to allow for the resolution of the wall clock.
             let gain = (gains.removeValue(forKey: client) ?? 0) - 2_000
             let time = run.time(of: client)
             guard let last, !run.clients[client].isShuttingDown, gain > run.clients[client].drift(of: time - last).count

@@ -1,6 +1,7 @@
 import RedlockCore
 
-/// A request is answered at the end of its wait, or of the attempt that is under way then. A release ends too.
+/// Checks that a request is answered when its wait times out, or when the attempt that is in flight at that time ends.
+/// Also checks that every release finishes.
 struct Deadlines: Monitor {
     private var releasingSince: [Int: Int64] = [:]
 
@@ -29,7 +30,8 @@ struct Deadlines: Monitor {
         }
     }
 
-    /// The wait of a request stands still for one stall or reconnect and one quarantine.
+    /// Returns the maximum time for which a request's wait may be suspended: one stall or reconnect, plus one
+    /// quarantine.
     private func longestOutage(in run: RunState) -> Int64 {
         let options = run.options
         let isDisturbed = run.anyFault.last >= 0 || !run.clockRatesAgree
@@ -43,17 +45,20 @@ struct Deadlines: Monitor {
         let deadline = caller.request.deadline
         let dueAt = client.clock.time(of: deadline.nanoseconds)
         guard dueAt < run.now, client.faults.isQuiet(since: dueAt) else { return }
-        // The first attempt of a process waits for its connections, by a clock that may have been stopped.
+        // Allow time for the first attempt of a process, which waits for the connections. That wait is measured on the
+        // client's clock, which may have been stopped.
         var bound =
             max((client.beganOnClock - deadline).count + options.longestDial, 0) + longestOutage(in: run)
-        // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
+        // Allow time for two primary checks: votes wait for a check that is in flight, and for a second check if the
+        // first took too long to be valid.
         if options.toleratesAmnesia, run.anyFault.last >= 0 { bound += 2 * options.longestDial }
         let late = (run.time(of: caller.client) - deadline).count
-        // On a slow link, a dial and an attempt take longer than their timeouts.
+        // Allow four more round trips, because on a slow network a dial and an attempt take longer than their timeouts.
         bound += 4 * options.roundTrip
         guard late > bound else { return }
-        // Split votes are repeated after the deadline. Each attempt may wait for capacity, and is followed by a pause. An earlier
-        // caller of the same process may be in such a pause already. Grants to other callers excuse nothing.
+        // Allow time for attempts that are retried after the deadline because of a split vote. Each retry may wait for
+        // the in-flight limit, and is followed by a backoff. An earlier caller in the same process may already be in
+        // such a backoff. Attempts that were granted to other callers add no time.
         let lateAttempts = run.attempts.reversed().prefix { $0.start >= dueAt }.count {
             $0.client == caller.client && $0.lease == nil
         }

@@ -1,15 +1,16 @@
 import RedlockCore
 
-/// A lease has a higher token than all leases that were granted before it was requested, so the protected resource accepts writes in
-/// the order of the grants. Unless two clients hold the lock at once, the token is also above those that were granted meanwhile.
+/// Checks that a lease has a higher fencing token than all leases that were granted before it was requested, so that
+/// the protected resource accepts writes in the order of the grants. Unless two clients hold the lock at once, the
+/// token must also be higher than those granted while the request was pending.
 struct FencingTokens: Monitor {
-    /// A number of raises that no run reaches.
+    /// An upper bound on the number of times that a fencing counter is raised in one run.
     private static let longestChain: Int64 = 1 << 20
 
-    /// By name.
+    /// The granted leases and their tokens, by resource name.
     private var grants: [Int: [(lease: Int, token: Int64)]] = [:]
     private var losses: [Int: [(node: Int, at: Int64, upTo: Int64)]] = [:]
-    /// Of the leases with an accepted write, the one that was requested last; by name.
+    /// For each resource, the most recently requested lease whose write was accepted.
     private var lastWriters: [Int: ObservedLease] = [:]
     /// The excuse for each pair of leases whose tokens are out of order.
     private var excuses: [[Int]: Excuse] = [:]

@@ -1,19 +1,21 @@
 import RedlockCore
 
-/// While no fault is in force, a lock that is wanted and free is granted, and its waiters do not sleep through its release.
+/// Checks that, while no fault is active, a free lock with waiters is granted, and that the waiters wake up when the
+/// lock is released.
 struct Liveness: Monitor {
-    /// How long a resource has been wanted and free since its last grant and the last fault.
+    /// Measures for how long a resource has been free while it had waiters, since its last grant and the last fault.
     private struct Wait {
         var total: Int64 = 0
-        /// Nil unless it is wanted and free now.
+        /// The time of the last update of `total`; nil unless the resource is now free and has waiters.
         var since: Int64?
         var attempts = 0
-        /// When a client last tried, or when it last became possible to try.
+        /// The time of the last attempt, or the time at which the resource became free with waiters, whichever is
+        /// later.
         var triedAt: Int64 = 0
     }
 
     private var waits: [Wait]
-    /// The sum of the steps by which clocks of nodes were set back. Keys may live longer by this.
+    /// The total time by which the nodes' clocks were set back. Keys may expire this much later.
     private var setBack: Int64 = 0
 
     init(_ options: SimulationOptions) { waits = Array(repeating: Wait(), count: options.resources) }
@@ -63,7 +65,8 @@ struct Liveness: Monitor {
 
     private mutating func checkWakeUp(_ resource: Int, in run: RunState, findings: inout Findings) {
         findings.countCheck(.lostWakeUp)
-        // A process that is replaced may not have delivered its last release.
+        // Treat the replacement of processes as a fault, because a process may exit before its last release is
+        // delivered.
         let hasFaults = !run.faults.isEmpty || run.options.rollout != nil || run.options.processLifetime > 0
         let dueAt = run.now - run.options.wakeUpBound(hasFaults: hasFaults) - setBack
         guard waits[resource].triedAt < dueAt else { return }
@@ -79,7 +82,8 @@ struct Liveness: Monitor {
                 + Format.seconds(waits[resource].triedAt))
     }
 
-    /// Until when it may be useless for the client to ask the node. Faults can hide a jump of a clock until they end.
+    /// Returns the latest time until which the client may treat the node as quarantined. The client may notice a clock
+    /// jump only after all faults have ended, so the quarantine can start that late.
     private func quarantineEnd(of node: Int, for client: Int, in run: RunState) -> Int64 {
         let end = run[client: client, node: node].mayWaitUntil
         guard run.mayHaveJumped(node, for: client) else { return end }

@@ -1,16 +1,17 @@
 import RedlockCore
 
-/// A holder stops once it can know that no quorum has its key: when nodes have said so, or a second after their clocks were set forward.
+/// Checks that a holder stops relying on its lease once it can detect that no quorum has its key: after nodes have
+/// reported the key as missing, or one second after their clocks were set forward.
 ///
-/// A node counts only if the holder, the node and their link were healthy meanwhile. A slight fault of the link only gives the
-/// holder more time to notice a large step. A quarantined node does not count,
-/// because the holder may reclaim the key there.
+/// A missing key counts as detectable only if the holder, the node and the link between them were healthy during that
+/// time. A minor network fault only gives the holder more time to notice a large clock jump. Quarantined nodes are
+/// ignored, because the holder may reclaim the key there.
 struct LossNotice: Monitor {
     private static let timeForSlightFaults = 2 * Format.second
 
     let readsTraffic = true
     private var checks = EventQueue()
-    /// For each open lease, when nodes answered that they lack its key.
+    /// The time at which a node reported a lease's key as missing, by lease ID and node.
     private var reportedMissing: [Int: [Int: Int64]] = [:]
 
     var deadline: Int64 { checks.nextTime }
@@ -35,7 +36,7 @@ struct LossNotice: Monitor {
         }
     }
 
-    /// A holder reads the clocks once a second.
+    /// Returns the time within which a holder must notice a clock jump. A holder reads the nodes' clocks once a second.
     private func clockBound(_ options: SimulationOptions) -> Int64 { 1_100 * Format.millisecond + options.releaseGrace }
 
     private func check(_ lease: ObservedLease, in run: RunState, findings: inout Findings) {
@@ -64,7 +65,8 @@ struct LossNotice: Monitor {
             }
         }
         if let answeredAt = reportedMissing[lease.id]?[node], isHealthy(since: answeredAt) { return true }
-        // A step that undoes another may fall between two readings.
+        // Ignore a node whose clock was ever set back: two jumps that cancel out may both fall between two of the
+        // holder's readings.
         let steps = run.nodes[node].clockSteps
         guard let step = steps.last, steps.allSatisfy({ $0.amount > 0 }), step.at > lease.renewedAt else {
             return false

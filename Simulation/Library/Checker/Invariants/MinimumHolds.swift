@@ -1,11 +1,12 @@
 import RedlockCore
 
-/// After work with a minimum hold, nobody gets the lock until that time is over. Work that never began leaves no minimum hold.
+/// Checks that no client acquires a lock until the previous holder's minimum hold has ended, and that a holder whose
+/// work never started leaves no minimum hold.
 struct MinimumHolds: Monitor {
     let readsTraffic = true
-    /// The attempts under whose leases work has begun.
+    /// The attempts whose holders have started their work.
     private var worked: Set<Int32> = []
-    /// The nodes on which the release of each attempt has left its key.
+    /// For each attempt, the nodes on which the release kept the key for a minimum hold.
     private var keptOn: [Int32: NodeSet] = [:]
     /// The last minimum hold of each resource.
     private var holds: [Int: (attempt: Int32, until: Int64)] = [:]
@@ -19,11 +20,13 @@ struct MinimumHolds: Monitor {
                 worked.contains(command.attempt), .minimumHold,
                 else: "\(run.name(command.attempt)) left a minimum hold, although its work never began")
         case .after(.released(let caller)):
-            // After a fault, the release may not have reached a quorum.
+            // Enforce the minimum hold only if there was no fault, because otherwise the release may not have reached a
+            // quorum.
             guard let lease = run.lease(of: caller), let minimum = lease.request.minimumHold, lease.ending == .released,
                 worked.contains(lease.attempt), run.anyFault.isQuiet(since: lease.start)
             else { return }
-            // Clocks may differ by the drift, and Redis counts whole milliseconds.
+            // Allow the minimum hold to end slightly early, because clocks drift and Redis rounds to whole
+            // milliseconds.
             let slack = run.clients[lease.client].drift(of: minimum).count + 3 * Format.millisecond
             holds[lease.resource] = (lease.attempt, lease.start + minimum.count - slack)
         case .after(.granted(let caller, let resource, _, _, _, _)):

@@ -1,17 +1,19 @@
 import RedlockCore
 
-/// While a lease is valid, no other client holds a conflicting one, and a semaphore has no more holders than permits.
+/// Checks that no other client holds a conflicting lease while a lease is valid, and that a semaphore has no more
+/// holders than permits.
 struct MutualExclusion: Monitor {
     private typealias Overlap = (leases: [Int], resource: Int, since: Int64)
 
-    /// The overlaps that still last. Each ends with the first of its leases.
+    /// The current overlaps of conflicting leases. An overlap ends as soon as one of its leases ends.
     private var overlaps: [Overlap] = []
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         switch event {
         case .lease(.opened(let id, let since)) where run.leases[id].end > run.now:
             let lease = run.leases[id]
-            // A lease that becomes valid again also overlaps those that came and went meanwhile.
+            // A lease that becomes valid again also overlaps the leases that were granted and ended while it was
+            // invalid.
             let passed = run.leases.all[id...].filter { $0.grantedAt > since && !$0.isOpen }
             let others = (run.leases.open(on: lease.resource) + passed).filter {
                 $0.id != id && $0.request.conflicts(with: lease.request)
@@ -49,7 +51,7 @@ struct MutualExclusion: Monitor {
         }
     }
 
-    /// Each holder beyond the number of permits needs an excuse of its own.
+    /// Checks that a semaphore has no more holders than permits. Each extra holder needs a separate excuse.
     private mutating func checkPermits(
         _ lease: ObservedLease, beside others: [ObservedLease], in run: RunState, findings: inout Findings
     ) {

@@ -1,10 +1,10 @@
 import RedlockCore
 
-/// Without faults, a lock does not lie unused while a caller could have it.
+/// Checks that, in a run without faults, a lock does not stay free while a waiter could acquire it.
 struct NoIdleLock: Monitor {
-    /// Since when the caller that has waited longest could have each resource.
+    /// For each resource, the time since which the longest-waiting caller could have acquired it.
     private var idleSince: [Int: Int64] = [:]
-    /// When a lease of each resource last began or ended.
+    /// For each resource, the time of the last grant or release.
     private var holdersChangedAt: [Int: Int64] = [:]
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
@@ -33,13 +33,14 @@ struct NoIdleLock: Monitor {
     }
 
     private func isIdle(_ resource: Int, in run: RunState) -> Bool {
-        // A minimum hold keeps a resource for nobody.
+        // Skip resources with a minimum hold, which stay locked although they have no holder.
         guard run.options.use(of: resource) != .kept,
             let first = run.callers.filter({ $0.waits(for: resource) }).min(by: { $0.ticket < $1.ticket }),
             !run.isHopeless(first)
         else { return false }
         let competitors = run.competitors(of: first)
-        // A caller that wants something else may be ahead in the queues, and have to wait.
+        // The longest-waiting caller may be queued behind a caller with a different mode or different resources, who
+        // still has to wait.
         let mayBeBlocked = competitors.contains {
             $0.phase == .waiting && (first.request.mode == .several || !run.isClearlyAhead(first, of: $0))
                 && ($0.request.mode != first.request.mode || $0.request.names != first.request.names)
@@ -47,10 +48,12 @@ struct NoIdleLock: Monitor {
         return !mayBeBlocked && competitors.count(where: \.hasKeys) < run.options.capacity(of: resource)
     }
 
-    /// A request for several names does not keep the free ones reserved.
+    /// Checks that `loser` was not refused only because a waiting request for several resources had reserved a free
+    /// resource.
     private func checkReservation(against loser: ObservedCaller, in run: RunState, findings: inout Findings) {
         guard run.options.use(of: loser.resource) == .several, loser.request.maximumAttempts == nil else { return }
-        // With nothing new for this long, each waiter is in the queue of a held name.
+        // If no request has arrived since `settledBy`, each waiter has had time to move to the queue of a resource that
+        // is held.
         let settledBy =
             loser.askedAt - 2 * run.options.fallbackDelay - run.handOverBound
         let others = run.callers.filter { $0.ticket > 0 && $0.ticket != loser.ticket && $0.resource == loser.resource }

@@ -1,19 +1,22 @@
 import RedlockCore
 
-/// An attempt that is over leaves no key on a node that its client can reach. If the release has failed, or came before a late SET, the
-/// client has until its next repeat of the release.
+/// Checks that a finished attempt leaves no key on a node that its client can reach. If the release failed, or arrived
+/// before a delayed `SET`, the key may stay until the client next retries the release.
 ///
-/// Only plain locks are checked. A process has one attempt at a time for such a lock, so the history shows when each one ends.
+/// Only plain locks are checked. A process makes one attempt at a time for such a lock, so the history shows when each
+/// attempt ends.
 struct NoOrphans: Monitor {
     private struct Attempt {
         var endedAt: Int64?
-        /// By node, when it last refused a command of the attempt, or set its key over a connection which the client had closed.
+        /// For each node, the last time at which it replied to a command of this attempt with an error, or set the key
+        /// for a connection that the client had already closed. In both cases, the client may have to retry the
+        /// release.
         var setbackAt: [Int: Int64] = [:]
     }
 
     let readsTraffic = true
     private var attempts: [Attempt] = []
-    /// The latest attempt, by client and resource.
+    /// The number of the latest attempt, by client and resource.
     private var latest: [SIMD2<Int>: Int32] = [:]
     private var checks = EventQueue()
 
@@ -27,7 +30,8 @@ struct NoOrphans: Monitor {
             attempts.append(Attempt())
         case .after(.refused(let index, _, _, _)):
             let caller = run.callers[index]
-            // The attempt may be that of another caller of the process.
+            // Do not treat the latest attempt as finished while another caller in this process is waiting, because the
+            // attempt may belong to that caller.
             guard !run.callers.contains(where: { $0.client == caller.client && $0.waits(for: caller.resource) }) else {
                 return
             }
@@ -60,10 +64,12 @@ struct NoOrphans: Monitor {
         checks.add(.check, subject: Int(attempt), at: run.now + run.options.releaseGrace)
     }
 
-    /// The pauses between repeats double from 1 s, so the next pause is at most a second longer than all earlier ones together.
+    /// Whether the client may still be waiting to retry the release. The retry delay doubles from 1 s, so the next
+    /// delay is at most 1 s longer than all earlier delays together.
     private func mayAwaitRepeat(_ setbackAt: Int64?, endedAt: Int64, in run: RunState) -> Bool {
         guard let setbackAt else { return false }
-        // The pause begins when the answer arrives, and runs on the client's clock. Faults can delay both.
+        // The retry delay starts when the client receives the reply, and is measured on the client's clock. Faults can
+        // delay the reply and slow down the clock.
         let start = max(setbackAt, endedAt, run.anyFault.last)
         let pause = start - endedAt + Format.second
         let isDisturbed = run.anyFault.active > 0 || !run.clockRatesAgree
@@ -73,7 +79,7 @@ struct NoOrphans: Monitor {
     private mutating func check(_ number: Int32, in run: RunState, findings: inout Findings) {
         let attempt = run[attempt: number]
         let client = run.clients[attempt.client]
-        // After a TTL, the keys expire without a release.
+        // Stop checking one TTL after the attempt ended, because by then the keys have expired even without a release.
         guard let endedAt = attempts[Int(number)].endedAt, run.now < endedAt + attempt.ttl, !client.isDown,
             client.beganAt <= attempt.start
         else { return }
@@ -84,7 +90,8 @@ struct NoOrphans: Monitor {
                 && link.readyAt < run.now - run.options.releaseGrace
         }
         let orphans = settled.filter {
-            // The release may have been undone by a restart, or gone to a deposed primary.
+            // Ignore the key if a restart may have undone the release, or if the release may have been sent to an old
+            // primary.
             run.hasKey(of: number, on: $0, at: run.now)
                 && run.nodes[$0].staleKeyAt < attempt.start
                 && run.lastFault([.switchover], on: $0, during: attempt.start...run.now) == nil

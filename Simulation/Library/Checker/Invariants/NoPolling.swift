@@ -1,11 +1,12 @@
 import RedlockCore
 
-/// Without faults, waiters do not poll a held lock.
+/// Checks that, in a run without faults, waiters do not poll a lock that is held.
 ///
-/// Each may ask a few times: at first, to learn for how long the lock is held, when its subscription is complete, when it woke too late,
-/// when the keys could have expired, and at each fallback.
+/// Each waiter may make a few attempts: the first attempt, one to learn for how long the lock is held, one when its
+/// subscription is ready, one if it woke up too late, one whenever the keys could have expired, and one after each
+/// fallback delay.
 struct NoPolling: Monitor {
-    /// For each open lease, the number of requests in the run before its grant.
+    /// For each open lease, the number of requests that had been made in the run when the lease was granted.
     private var earlierRequests: [Int: Int] = [:]
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {

@@ -1,16 +1,19 @@
 import RedlockCore
 
-/// Callers of one process are served in order, and new readers do not pass a writer that has waited for long.
+/// Checks that the callers in one process are served in order, and that new readers do not overtake a writer that has
+/// waited for a long time.
 struct NoStarvation: Monitor {
     func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         guard case .after(.granted(let index, let resource, _, _, _, _)) = event, let lease = run.lease(of: index)
         else { return }
-        // The writer may wait for earlier requests of its process, and for one fallback, before it has asked all nodes.
+        // Readers may overtake a writer for this long. Before the writer has reached all nodes, it may wait for earlier
+        // requests in its process, and for one fallback delay.
         let bound = 3 * run.options.fallbackDelay + 2 * run.options.livenessBound
         for other in run.callers where other.resource == resource {
             if other.client == lease.client, other.phase == .releasing { findings.marks.insert(.handedOver) }
             guard other.phase == .waiting else { continue }
-            // Callers that can hold the lock together, or want different names of several, do not wait for each other.
+            // Order applies only to callers that exclude each other. Callers that can share the lock, or that request
+            // different sets of resources, do not wait for each other.
             if other.client == lease.client, lease.request.names == 0,
                 !Want(other.request.mode).canShare(with: Want(lease.request.mode))
             {

@@ -1,10 +1,11 @@
 import RedlockCore
 
-/// If several clients try a free lock at once, without faults, one of them gets it.
+/// Checks that, in a run without faults, one client acquires a free lock if several clients try at the same time.
 struct OneWinner: Monitor {
-    /// When a holder last left each resource, or a request that may have had a quorum for a moment.
+    /// For each resource, the last time at which it became free: by a release, or by the end of a failed request that
+    /// may briefly have had a quorum.
     private var leftAt: [Int: Int64] = [:]
-    /// A client that was refused each resource while it was free, unless somebody has got it since.
+    /// For each resource, a client that was refused while the resource was free. The next grant removes the entry.
     private var losers: [Int: Int] = [:]
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {

@@ -1,6 +1,7 @@
 import RedlockCore
 
-/// A command changes only the keys of its own owner ID, a renewal sets no key, and several names are set all or none.
+/// Checks that a command changes only keys with its own owner ID, that a renewal creates no key, and that an acquire of
+/// several resources sets either all keys or none.
 struct Ownership: Monitor {
     let readsTraffic = true
 

@@ -1,7 +1,8 @@
 import RedlockCore
 
-/// A node that may have lost locks grants nothing for the quarantine. During its recovery, its grant counts only if no node has
-/// a ``Veto``, and for a job only if all nodes grant. No attempt outlasts the quarantine, or counts a primary that was deposed a whole
+/// Checks the rules for a node that may have lost locks. During the node's quarantine, its grants must not count.
+/// During its recovery, a grant counts only if no other node has a ``Veto``, and for a job only if all nodes grant. An
+/// attempt must not take longer than the quarantine, or count the vote of a primary that was replaced a whole
 /// quarantine ago.
 ///
 /// Every grant is checked, whether or not another client holds the lock, and no fault can excuse a violation.

@@ -1,9 +1,10 @@
 import RedlockCore
 
-// What the invariants of the wait queues share: when they apply, and how exact the order is.
+// Helpers for the invariants that check the wait queues. They define in which runs those invariants apply, and how much
+// deviation from the order of arrival is allowed.
 
 extension FaultSchedule {
-    /// Whether nothing in this run disturbs the queues.
+    /// Whether the run has no faults and no settings that could disturb the order of the wait queues.
     var isCalm: Bool {
         let slowestClient = options.clientRates.reduce(0, min)
         let fastest = (options.nodeRates + options.clientRates).reduce(0, max)
@@ -16,31 +17,35 @@ extension FaultSchedule {
 }
 
 extension RunState {
-    /// How long a hand-over may take, with the pauses after split votes.
+    /// The maximum time from a release until the next waiter's grant, including the backoff after split votes.
     var handOverBound: Int64 { 64 * options.roundTrip + 100 * Format.millisecond }
 
-    /// How long a request may take to get its entries: a first attempt, the clocks, and a script that has to be sent again.
+    /// The maximum time until a new request is in the nodes' wait queues. This covers a first attempt, reading the
+    /// nodes' clocks, and resending a script.
     var arrivalBound: Int64 { 16 * options.roundTrip + 10 * Format.millisecond }
 
-    /// Whether the validity of the request may be over before a quorum has answered. Then it leaves the queues.
+    /// Whether the request's maximum hold is so short that the lease may expire before a quorum has replied. Such a
+    /// request leaves the wait queues.
     func isHopeless(_ caller: ObservedCaller) -> Bool {
         caller.request.maximumHold.map { $0.count <= 2 * options.roundTrip } ?? false
     }
 
-    /// Whether the queues must have the first caller ahead of the second. The order is read over the network, and clocks drift.
+    /// Whether `first` arrived so much earlier than `second` that it must be ahead in the wait queues. A margin is
+    /// needed because clients read the nodes' clocks over the network, and clocks drift.
     func isClearlyAhead(_ first: ObservedCaller, of second: ObservedCaller) -> Bool {
         let margin = options.roundTrip + (now - first.askedAt + 4 * Format.second) / 50
         return first.askedAt + margin + errorAtStart(first) + errorAtStart(second) < second.askedAt
     }
 
-    /// Until a process has read the clocks of all nodes, its order rests on some of them, and these may differ. A process that does not
-    /// watch the clocks reads them only when it begins to wait.
+    /// Returns the maximum error in the arrival time that the caller uses for the wait queues. A new process may have
+    /// read only some of the nodes' clocks, which can differ. The same is true of a process that does not monitor the
+    /// clocks, because it reads them only when it starts to wait.
     private func errorAtStart(_ caller: ObservedCaller) -> Int64 {
         let age = caller.askedOnClock - clients[caller.client].beganOnClock
         return age.count < 4 * options.roundTrip || !options.watchesClocks ? 2 * Cluster.clockOffset : 0
     }
 
-    /// The other callers whose requests cannot be granted beside this caller's.
+    /// Returns the other active callers whose requests conflict with this caller's request.
     func competitors(of caller: ObservedCaller) -> [ObservedCaller] {
         callers.filter { $0.phase != .idle && $0.ticket != caller.ticket && $0.request.conflicts(with: caller.request) }
     }

@@ -1,14 +1,15 @@
 import RedlockCore
 
-/// While a lease is valid, no quorum is free for another client. This fails even if no second client asks.
+/// Checks that, while a lease is valid, no quorum of nodes could grant the lock to another client. The check fails even
+/// if no other client requests the lock.
 ///
-/// A missing key stays missing until something changes its node. So it is enough to measure just before each such change, and at the
-/// end of the lease.
+/// A missing key stays missing until a repair, a fault or a clock change affects its node. So it is enough to check
+/// just before each such event, and at the end of the lease.
 struct QuorumMargin: Monitor {
     let readsTraffic = true
-    /// In a live run, the nodes that lacked each open lease's key at their last reading.
+    /// For each open lease, the nodes that lacked its key when they were last read. Used only in runs on real servers.
     private var seenWithoutKey: [Int: NodeSet] = [:]
-    /// The clients that have asked for a lock.
+    /// The clients that have made at least one attempt.
     private var contenders: [Int] = []
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
@@ -26,11 +27,13 @@ struct QuorumMargin: Monitor {
         }
     }
 
-    /// A reading counts for the leases that were open during all of it.
+    /// Checks a reading of one node's keys in a run on real servers. Only leases that were open during the whole
+    /// reading are checked.
     private mutating func observeLive(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         guard case .after(.probed(let node, let since)) = event else { return }
         for lease in run.leases.open where lease.attempt >= 0 && lease.grantedAt <= since {
-            // The history does not show when clients noticed a loss of data, so a recovering node may still be quarantined.
+            // Count only fully trusted nodes as free. The history does not show when clients noticed a data loss, so a
+            // node that seems to be recovering may still be quarantined.
             let isFree =
                 !run.hasKey(of: lease.attempt, on: node, at: run.now)
                 && run.standing(of: node, for: lease.client, at: run.now) == .trusted
@@ -44,7 +47,8 @@ struct QuorumMargin: Monitor {
     private func measure(_ lease: ObservedLease, in run: RunState, findings: inout Findings) {
         let moment = min(run.now, lease.end - 1)
         guard moment >= lease.grantedAt, lease.attempt >= 0 else { return }
-        // Clients differ only in their quarantines.
+        // Clients differ only in their quarantines, so the other clients need separate checks only if a node has lost
+        // data.
         let others = run.nodes.contains { $0.dataLoss != nil } ? contenders.filter { $0 != lease.client } : []
         for competitor in others.isEmpty ? [lease.client] : others {
             let free = run.freeNodes(despite: lease, for: competitor, at: moment)

@@ -1,12 +1,13 @@
 import RedlockCore
 
-/// Only a holder sets a key again. Unless it reclaims after a loss of data, its last renewal must have succeeded, and the key must not
-/// outlive the other keys of the lease. Otherwise a repair could bring back a lock that was free in between.
+/// Checks that only the holder of a lease restores a missing key. Except for a reclaim after a data loss, the holder's
+/// last renewal must have succeeded, and the restored key must not outlive the other keys of the lease. Otherwise a
+/// repair could revive a lock that was free in between.
 struct RepairRule: Monitor {
     let readsTraffic = true
-    /// The latest expiry that each attempt has asked for in a renewal or a reclaim.
+    /// For each attempt, the latest key expiry that a renewal or a reclaim has requested.
     private var keysUntil: [Int32: Instant] = [:]
-    /// When a renewal of each caller last found no quorum.
+    /// For each caller, the last time at which a renewal failed to reach a quorum.
     private var failedAt: [Int: Int64] = [:]
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {

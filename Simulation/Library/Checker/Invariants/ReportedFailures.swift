@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// The failures that the run itself has found, and put into its history.
+/// Reports as violations the failures that the simulator detected during the run and wrote to the history.
 struct ReportedFailures: Monitor {
     func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         switch event {

@@ -1,6 +1,7 @@
 import RedlockCore
 
-/// The times of waiting, holding and pausing that a client reports are true.
+/// Checks the durations that a client reports: the wait for a lock, the time for which it was held, and pauses of the
+/// process.
 struct ReportedTimes: Monitor {
     func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         func check(_ length: Nanoseconds, since start: Instant, client: Int) {
@@ -18,7 +19,8 @@ struct ReportedTimes: Monitor {
         case .after(.toldOfPause(let client, let length)):
             let pauses = run.faults.filter { $0.kind.pausesClient && $0.clients.contains(client) && $0.at < run.now }
             let total = pauses.map(\.duration).reduce(0, +)
-            // The reported length is a lower bound, by a clock that may be twice as fast.
+            // The reported pause must not exceed the true pause. Allow a factor of 2, because the client's clock may
+            // run twice as fast.
             findings.expect(
                 length / 2 <= total, .durations,
                 else:

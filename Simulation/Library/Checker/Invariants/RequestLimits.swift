@@ -1,14 +1,16 @@
 import RedlockCore
 
-/// A lease ends with its maximum hold and not before, a request keeps to its number of attempts, and a renewal shortens no lease.
+/// Checks that the maximum hold time ends a lease neither late nor early, that a request does not exceed its maximum
+/// number of attempts, and that a renewal never shortens a lease.
 struct RequestLimits: Monitor {
-    /// The attempts of each client since its last request.
+    /// The number of attempts that each client has made since its last request.
     private var attempts: [Int: Int] = [:]
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         switch event {
         case .after(.asked(let caller, _)): attempts[run.callers[caller].client] = 0
-        // With several workers, the wire does not show whose attempt it is.
+        // Count attempts only if the client has one worker. Otherwise the messages do not show which worker made an
+        // attempt.
         case .after(.attempt(let client, _, _, _)) where run.options.workersPerClient == 1:
             attempts[client, default: 0] += 1
             check(attempts: attempts[client, default: 0], of: run.callers[client], findings: &findings)
@@ -27,9 +29,11 @@ struct RequestLimits: Monitor {
             findings.expect(
                 validUntil >= lease.validUntil, .limits, else: "a renewal shortened the lease of \(lease.holder)")
         case .after(.lost(let caller, byMaximumHold: true, let validUntil)):
-            // A gain of the client's wall clock counts as elapsed time.
+            // Skip clients that had a fault: a forward jump of the wall clock counts as elapsed time, and can end the
+            // lease early.
             guard let lease = run.lease(of: caller), run.clients[lease.client].faults.last < 0 else { return }
-            // The attempt may have begun before it had a connection.
+            // Allow the lease to end slightly early, because the attempt may have started before the client was
+            // connected.
             let slack = Nanoseconds(run.options.nodeTimeout + run.options.connectTimeout)
             findings.expect(
                 maximumHoldEnd(of: lease, in: run) ?? .distantFuture <= validUntil + slack, .limits,

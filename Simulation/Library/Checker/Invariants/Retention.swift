@@ -1,7 +1,7 @@
 import RedlockCore
 
-/// A renewed lease survives restarts and failovers if its client is connected in time. In a run whose nodes can serve all requests,
-/// every request is granted and every lease survives.
+/// Checks that an automatically renewed lease survives restarts and failovers if its client reconnects in time. In a
+/// run whose nodes have the capacity for all requests, also checks that no request is refused and no lease is lost.
 struct Retention: Monitor {
     func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         guard case .before(let record) = event else { return }
@@ -30,7 +30,8 @@ struct Retention: Monitor {
         }
     }
 
-    /// A node that comes back with the key of an earlier holder is lost to the lease, because no holder overwrites another's key.
+    /// Whether the lease is required to survive the faults so far. The lease is exempt if a node came back with an
+    /// earlier holder's key, because a holder never overwrites another client's key, and so cannot use that node.
     private func isProtected(_ lease: ObservedLease, in run: RunState) -> Bool {
         let client = run.clients[lease.client]
         let since = lease.start - run.options.ttl
@@ -46,12 +47,14 @@ struct Retention: Monitor {
 
     private func hadTime(_ lease: ObservedLease, in run: RunState) -> Bool {
         let options = run.options
-        // A renewal is repeated after a tenth of the TTL at most, and a reclaim takes a second round trip.
+        // `needed` is the time for which the client must have been connected. A failed renewal is retried within a
+        // tenth of the TTL, and a reclaim takes a second round trip.
         let needed = lease.end - run.now > options.ttl / 2 ? 0 : options.ttl / 10 + 4 * options.nodeTimeout
         let wasConnected = run.clients[lease.client].nodes.allSatisfy {
             run[client: lease.client, node: $0].readyAt <= run.now - needed && run.nodes[$0].isUp
         }
-        // In some runs, a lease is too short to be renewed even without faults.
+        // The lease must also have lasted long enough for a renewal. In some runs, the TTL is too short for that even
+        // without faults.
         return wasConnected && run.now - lease.renewedAt > 4 * options.nodeTimeout + 8 * options.roundTrip
     }
 }

@@ -1,28 +1,29 @@
 import RedlockCore
 
-/// A run of a job does not begin again after its success was stored, or after its last attempt.
+/// Checks that a run of a job does not start again after its success was stored, or after its last allowed attempt.
 struct RunOnce: Monitor {
     private typealias Progress = HistoryRecord.RunProgress
 
-    /// The record of one run on one node.
+    /// One node's copy of the record of a job run.
     private struct Copy {
         var stored = Progress.attempts(0)
-        /// The least that the present holder can have read.
+        /// The lowest progress stored since the last grant. The current holder cannot have read less from this node.
         var leastSinceGrant = Progress.attempts(0)
-        /// The most that the node has lost.
+        /// The highest progress that the node had stored and then lost.
         var lost = Progress.attempts(0)
     }
 
     private struct Run {
-        /// What holders have been told is stored.
+        /// The progress that was reported to holders as stored: the number of attempts, or a success.
         var progress = Progress.attempts(0)
         var copies: [Int: Copy] = [:]
         var leases: [ObservedLease] = []
-        /// Once a holder has begun without the record, the attempts and versions of this run count from the start again.
+        /// The excuse for a holder that started the run without seeing its record. The excuse also covers later
+        /// repeats, because the run's attempt count and record versions have then been reset.
         var excuse: Excuse?
     }
 
-    /// By resource, and by the number of the run.
+    /// The state of each job run, by resource and run number.
     private var runs: [Int: [Int64: Run]] = [:]
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
@@ -52,13 +53,15 @@ struct RunOnce: Monitor {
         set { runs[resource, default: [:]][number] = newValue }
     }
 
-    /// A success that a quorum never had is a violation even if no later holder happens to miss it.
+    /// Checks that a quorum of nodes has stored the success that was reported to the holder. The check fails even if no
+    /// later holder repeats the run.
     private mutating func succeed(
         _ number: Int64, under lease: ObservedLease, in run: RunState, findings: inout Findings
     ) {
         self[lease.resource, number].progress = .succeeded
         let job = self[lease.resource, number]
-        // After a loss, a node may have a higher version than the holder knows of, and ignore its write.
+        // Skip the check after a data loss: a node may then have a higher version than the holder has seen, and ignore
+        // the holder's write.
         guard job.excuse == nil, job.copies.values.allSatisfy({ $0.lost == .attempts(0) }) else { return }
         let client = run.clients[lease.client]
         findings.expect(

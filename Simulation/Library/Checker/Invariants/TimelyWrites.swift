@@ -1,10 +1,11 @@
 import RedlockCore
 
-/// A holder that checks its lease and writes at once reaches the protected resource before the next holder is granted the lock.
+/// Checks that a write reaches the protected resource before the next holder is granted the lock, provided that the
+/// writer checked its lease just before the write.
 struct TimelyWrites: Monitor {
-    /// The last lease of each resource.
+    /// The ID of the latest lease on each resource.
     private var latest: [Int: Int] = [:]
-    /// For the leases that have sent a write late.
+    /// The excuse for each lease that had a delayed write, by lease ID.
     private var delays: [Int: Excuse] = [:]
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
@@ -20,7 +21,8 @@ struct TimelyWrites: Monitor {
         case .after(.writeArrived(let id, let checkedAt, isAccepted: true)):
             let writer = run.leases[id]
             let last = run.leases[latest[writer.resource, default: id]]
-            // Between two holders with tokens, only the order of their writes counts.
+            // If both holders have fencing tokens, only the order of their writes matters, and ``FencingTokens`` checks
+            // that.
             guard writer.fencingToken == nil || last.fencingToken == nil else { return }
             findings.countCheck(.staleWrite)
             guard last.grantedAt > writer.grantedAt else { return }

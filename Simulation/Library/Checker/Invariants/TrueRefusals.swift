@@ -1,11 +1,13 @@
 import RedlockCore
 
-/// A caller who is told that another client holds the lock had a conflicting holder or waiter at some time during the call.
+/// Checks that a caller is refused with "held by another client" only if there was a conflicting holder or waiter at
+/// some time during the call.
 ///
-/// A holder is whoever has a key on a node, even if its attempt fails later. A waiter is a request with a wait, and counts for a few round
-/// trips longer, until its entries are gone from the queues. Around a fault that can take any time, so refusals are not judged there.
+/// Here, a holder is any attempt that has a key on a node, even if the attempt fails later. A waiter is a request with
+/// a non-zero wait. A waiter still counts for a few round trips after its wait, until its entries are removed from the
+/// wait queues. A fault can delay that removal indefinitely, so refusals during or soon after a fault are not checked.
 struct TrueRefusals: Monitor {
-    /// The keys that have been replaced or deleted, and the waits that have ended, in the order of time.
+    /// The keys that have been replaced or deleted, and the waits that have ended, each in chronological order.
     private var pastKeys: [(attempt: Int32, name: Int, until: Int64)] = []
     private var pastWaits: [(request: HistoryRecord.Request, until: Int64)] = []
 
@@ -33,18 +35,20 @@ struct TrueRefusals: Monitor {
     private func check(_ caller: ObservedCaller, in run: RunState, findings: inout Findings) {
         let options = run.options
         let since = caller.askedAt - run.arrivalBound
-        // The queue entry of a waiter that was killed or cut off outlives it.
+        // Skip refusals soon after a fault, because the queue entry of a waiter that was killed or cut off remains
+        // until it expires.
         let entryLifetime = 2 * options.fallbackDelay + Limits.entryMargin.count
         guard options.lyingQueues == 0, run.anyFault.isQuiet(since: since - entryLifetime - options.livenessBound)
         else { return }
-        // A limit on attempts, which only the simulator sets, cuts the search for a free permit short.
+        // Skip semaphores if the number of attempts is limited, because the search for a free permit may then end
+        // early. Only the simulator sets such a limit.
         guard options.maximumAttempts == 0 || options.use(of: caller.resource) != .permits else { return }
         let rivals = run.competitors(of: caller).filter { $0.phase == .waiting }
         let hadWaiter =
             rivals.contains(where: \.hasWait)
             || pastWaits.reversed().prefix { $0.until >= since }.contains { $0.request.conflicts(with: caller.request) }
         let holders = conflictingKeys(for: caller.request, since: caller.askedAt, in: run)
-        // Requests for permits that are still under way take up permits too.
+        // For a semaphore, pending requests count as well as holders, because their attempts also occupy permits.
         let wasFull = Want(caller.request.mode).permits.map { holders.count + rivals.count >= $0 } ?? !holders.isEmpty
         findings.expect(
             hadWaiter || wasFull, .falseRefusal,
@@ -53,7 +57,8 @@ struct TrueRefusals: Monitor {
         )
     }
 
-    /// The attempts whose keys have kept the request out on some node.
+    /// Returns the attempts that have had a key that conflicts with the request, on any node and at any time after
+    /// `since`.
     private func conflictingKeys(for request: HistoryRecord.Request, since: Int64, in run: RunState) -> Set<Int32> {
         let names =
             request.names == 0 ? [request.resource] : (0..<UInt32.bitWidth).filter { request.names & 1 << $0 != 0 }

@@ -1,6 +1,7 @@
 import RedlockCore
 
-/// Each attempt has an owner ID of its own. Otherwise a late release of one attempt could delete the key of the next.
+/// Checks that each attempt has a unique owner ID. Otherwise a late release of one attempt could delete the key of the
+/// next attempt.
 struct UniqueOwnerIDs: Monitor {
     let readsTraffic = true
 

@@ -1,8 +1,9 @@
 import RedlockCore
 
-/// A lease is valid only for as long as a quorum has promised to keep its key.
+/// Checks that a lease is valid only for as long as a quorum of nodes has promised to keep its key (see ``Promise``).
 ///
-/// Promises are measured on the holder's own clock, and count even if the node breaks them. So no fault can excuse a violation.
+/// Promises are measured on the holder's own clock, and count even if the node breaks them. So no fault can excuse a
+/// violation.
 struct Validity: Monitor {
     func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         switch event {

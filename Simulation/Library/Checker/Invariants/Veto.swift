@@ -1,9 +1,10 @@
 import RedlockCore
 
-/// If a request's majority depends on a recovering node, it waits for every node that is responsive or still on its first dial, and any
-/// refusal defeats it. A node has at least 500 ms to answer, whatever the node timeout. No fault can excuse a violation.
+/// Checks the *veto* rule: if a request's quorum depends on a recovering node, the request must wait for every node
+/// that is responsive or still on its first dial, and a single refusal fails the attempt. Each node must be given at
+/// least 500 ms to reply, whatever the node timeout. No fault can excuse a violation.
 struct Veto: Monitor {
-    /// An acquire on its way to one node.
+    /// An acquire command that was sent to one node.
     private struct Question {
         let connection: UInt32
         let timesOutAt: Instant
@@ -11,9 +12,9 @@ struct Veto: Monitor {
     }
 
     let readsTraffic = true
-    /// By attempt and node.
+    /// The acquire commands that were sent, by attempt and node.
     private var questions: [SIMD2<Int>: Question] = [:]
-    /// By client and node, when the first dial times out, for as long as it is under way.
+    /// The deadline of each first dial that is still in progress, by client and node.
     private var firstDials: [SIMD2<Int>: Instant] = [:]
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
@@ -55,7 +56,8 @@ struct Veto: Monitor {
         if let end = firstDials[[lease.client, node]] { return lease.grantedOnClock < end }
         let link = run[client: lease.client, node: node]
         guard let question = questions[[Int(lease.attempt), node]] else {
-            // On a link that is slower than the timeout, a node stalls without any fault.
+            // No acquire was sent to this node. That is allowed if the round trip exceeds the timeout, because the
+            // client then skips the node as too slow even without a fault.
             return Nanoseconds(run.options.roundTrip) < timeout(of: lease.client, in: run) && link.readyAt < lease.start
                 && run.answers(node, to: lease.client, at: lease.start)
         }
