@@ -3,7 +3,8 @@ import RedlockCommandSupport
 import RedlockPlatform
 import RedlockServers
 
-/// `redlock-bench budget`: fails if a lock needs more allocations or memory than it did. Small losses add up, and no timing shows them.
+/// `redlock-bench budget`: fails if a lock needs more allocations or memory than it did. Small losses add up, and no
+/// timing shows them.
 ///
 /// The counts are those of a release build with default settings. .ci/budget preloads the library that counts.
 enum Budget {

@@ -15,8 +15,8 @@ struct ComparedLoads {
     let secure: LibraryLoad?
     let baseline: Baseline
 
-    /// - Parameter baselineFirst: Whether the baseline is measured before the library. It takes turns, so that neither gains
-    ///   from the order.
+    /// - Parameter baselineFirst: Whether the baseline is measured before the library. It takes turns, so that neither
+    ///   gains from the order.
     func measure(callers: Int, baselineFirst: Bool) async throws -> RoundResult {
         var result: RoundResult
         let secure: Figures?

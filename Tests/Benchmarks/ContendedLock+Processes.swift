@@ -4,8 +4,8 @@ import RedlockHost
 import RedlockPlatform
 import RedlockServers
 
-// Contenders in processes of their own: this program again, as `redlock-bench bench-contender`. A contender reads its task
-// from standard input, including the nodes and passwords, and writes its results to standard output.
+// Contenders in processes of their own: this program again, as `redlock-bench bench-contender`. A contender reads its
+// task from standard input, including the nodes and passwords, and writes its results to standard output.
 
 extension ContendedLock {
     /// The subcommand that starts a contender. It is not for users.

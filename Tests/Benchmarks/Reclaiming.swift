@@ -1,8 +1,8 @@
 import Redlock
 import RedlockServers
 
-/// One process with default settings holds many leases, and its only server restarts empty. What is not reclaimed within the
-/// quarantine is lost.
+/// One process with default settings holds many leases, and its only server restarts empty. What is not reclaimed
+/// within the quarantine is lost.
 enum Reclaiming {
     struct Result: Sendable {
         let count: Int

@@ -16,7 +16,8 @@ struct InstallationTests {
         return outcome.lines
     }
 
-    /// The words after `manual` and after `help` for a page: the name of the subcommand; none for the program's own page.
+    /// The words after `manual` and after `help` for a page: the name of the subcommand; none for the program's own
+    /// page.
     private static func subject(of page: String, in program: String) -> [String] {
         let prefix = program.split(separator: "/").last! + "-"
         return page.hasPrefix(prefix) ? [String(page.dropFirst(prefix.count))] : []

@@ -8,8 +8,8 @@ import RedlockRedis
 @testable import RedlockAdmin
 @testable import RedlockCore
 
-// The readers of everything that comes from outside, for libFuzzer: `make fuzz`. None may trap, and none may pass a control
-// character on to people.
+// The readers of everything that comes from outside, for libFuzzer: `make fuzz`. None may trap, and none may pass a
+// control character on to people.
 
 /// Reads one input. Its first byte chooses the reader.
 @_cdecl("LLVMFuzzerTestOneInput")

@@ -32,8 +32,8 @@ struct KindWork: Sendable {
         self.folder = folder
     }
 
-    /// Answers each line of standard input, a number, when there were so many more visits. At the end of the input, it prints
-    /// what was wrong, and the number of visits of each kind.
+    /// Answers each line of standard input, a number, when there were so many more visits. At the end of the input, it
+    /// prints what was wrong, and the number of visits of each kind.
     func run(_ kinds: [Kind]) async {
         let work = (0..<2).map { _ in
             Task {

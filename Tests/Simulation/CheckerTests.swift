@@ -338,7 +338,8 @@ struct CheckerTests {
 
     // MARK: Restarts
 
-    /// With a quarantine of 1 s, all nodes lose the key of client 0 at 0.2 s. Client 1 notices at 0.5 s, and is granted the lock.
+    /// With a quarantine of 1 s, all nodes lose the key of client 0 at 0.2 s. Client 1 notices at 0.5 s, and is granted
+    /// the lock.
     private func overlapAfterRestart(at time: Int64, during fault: Fault?) throws -> Violation {
         var story = HistoryStory()
         story.schedule.options.quarantine = HistoryStory.time(1_000)

@@ -3,7 +3,8 @@ import RedlockSimulation
 import RedlockTestSupport
 import Testing
 
-/// "What is measured" in docs/guides/simulator.md, on runs that can be worked out by hand. The first request arrives at 0.1 s.
+/// "What is measured" in docs/guides/simulator.md, on runs that can be worked out by hand. The first request arrives at
+/// 0.1 s.
 @Suite("The measurements of a run", .throttled(.computation))
 struct MeasurementTests {
     /// Six jobs, each of which is due before the previous one can have ended.

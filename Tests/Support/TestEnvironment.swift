@@ -5,7 +5,8 @@ package let repositoryRoot = "/" + #filePath.split(separator: "/").dropLast(3).j
 
 /// The environment of the tests, which the programs that they start inherit.
 enum TestEnvironment {
-    /// Changing the environment is not thread-safe, so call this before any test runs. Only the first call has an effect.
+    /// Changing the environment is not thread-safe, so call this before any test runs. Only the first call has an
+    /// effect.
     static func prepare() { _ = preparation }
 
     /// Ends the run if redis-server is missing. Otherwise hundreds of tests would fail, and hide the reason.
@@ -41,7 +42,8 @@ enum TestEnvironment {
         unsafe setenv("REDLOCK_CONFIG", "\(repositoryRoot)/Tests/Support/empty.conf", 1)
     }
 
-    /// The servers sync every write, so a busy disk would delay them. They need up to 2 GiB. A TMPDIR that is set already wins.
+    /// The servers sync every write, so a busy disk would delay them. They need up to 2 GiB. A TMPDIR that is set
+    /// already wins.
     private static func keepServerDataInMemory() {
         var space = statvfs()
         guard unsafe access("/dev/shm", W_OK) == 0, unsafe statvfs("/dev/shm", &space) == 0,

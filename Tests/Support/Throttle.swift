@@ -4,8 +4,9 @@ package import Testing
 
 /// Limits how many tests run at once. Every suite has this trait, and `make lint` checks that.
 ///
-/// Swift Testing starts all test cases together, which would mean hundreds of servers. The rule: *a test function waits for a turn, and then
-/// runs its cases one after another.* A time limit applies to each case, so it begins only after the wait.
+/// Swift Testing starts all test cases together, which would mean hundreds of servers. The rule: *a test function waits
+/// for a turn, and then runs its cases one after another.* A time limit applies to each case, so it begins only after
+/// the wait.
 package struct Throttle: SuiteTrait, TestTrait, TestScoping {
     /// What the tests of a suite spend their time on.
     package enum Work: Sendable {
@@ -46,7 +47,8 @@ package struct Throttle: SuiteTrait, TestTrait, TestScoping {
         }
     }
 
-    /// Names a test that is slow or hangs. The times that Swift Testing prints cannot, because they include the wait for a turn.
+    /// Names a test that is slow or hangs. The times that Swift Testing prints cannot, because they include the wait
+    /// for a turn.
     private static func reportRunningTime(of test: Test) async throws {
         let name = test.id.nameComponents.joined(separator: "/")
         for intervals in 1... {

@@ -4,7 +4,8 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-/// Code of the user blocks here until another lease has its signal. If the signal waits for that code, the wait times out.
+/// Code of the user blocks here until another lease has its signal. If the signal waits for that code, the wait times
+/// out.
 @Suite("Code that blocks at a loss", .timeLimit(.minutes(1)), .throttled(.tasks))
 struct BlockingTests {
     /// Counts arrivals, for threads that block until there are enough.
@@ -24,7 +25,8 @@ struct BlockingTests {
         }
     }
 
-    /// Suspends until it is opened. Cancellation does not end the wait, so a blocked handler blocks no thread of the pool.
+    /// Suspends until it is opened. Cancellation does not end the wait, so a blocked handler blocks no thread of the
+    /// pool.
     private struct Gate {
         private let pipe = AsyncStream.makeStream(of: Void.self)
         private let waiting: Task<Void, Never>

@@ -4,7 +4,8 @@ import Testing
 @testable import Redlock
 @testable import RedlockPlatform
 
-/// No thread runs here: a test runs the work of each thread itself, inside a job if that job is to count as blocked.
+/// No thread runs here: a test runs the work of each thread itself, inside a work item if that item is to count as
+/// blocked.
 @Suite("Side threads", .throttled(.tasks))
 struct SideThreadsTests {
     private final class Handle: Sendable {

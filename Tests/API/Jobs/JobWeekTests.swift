@@ -23,7 +23,8 @@ struct JobWeekTests {
         if minute.isMultiple(of: 17) || minute.isMultiple(of: 5) && run.attempt == 1 { throw Broken() }
     }
 
-    /// CI simulates six hours. For a week, run `REDLOCK_TEST_JOB_DAYS=7 REDLOCK_TEST_SLOW=all swift test --filter JobWeekTests`.
+    /// CI simulates six hours. For a week, run
+    /// `REDLOCK_TEST_JOB_DAYS=7 REDLOCK_TEST_SLOW=all swift test --filter JobWeekTests`.
     @Test(
         "across crashes and deploys, job runs never overlap, and each is done once, fails or is skipped",
         .slowInCI("simulates hundreds of runs"))

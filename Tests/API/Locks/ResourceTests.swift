@@ -46,8 +46,8 @@ struct ResourceTests {
             (Resource(bytes: [0x61, 0xff, 0x62]), "a\\xffb"),
             (Resource("a\nb"), "a\\x0ab"),
             (Resource("a\u{0}b\u{7f}\u{1b}[31m"), "a\\x00b\\x7f\\x1b[31m"),
-            // C1 control characters, which a terminal also obeys. If one byte cannot be shown, every byte outside ASCII is
-            // escaped.
+            // C1 control characters, which a terminal also obeys. If one byte cannot be shown, every byte outside ASCII
+            // is escaped.
             (Resource("\u{9b}2J"), "\\xc2\\x9b2J"),
             (Resource("é\n"), "\\xc3\\xa9\\x0a"),
             (Resource(bytes: []), ""),

@@ -71,7 +71,7 @@ struct SeveralTests {
         await b.release()
         let lease = try await task.value
         #expect(nodes.isHeld("a") && nodes.isHeld("b"))
-        // A waiter for one name hears of the release of all.
+        // A waiter for one resource is notified when all are released.
         let next = Task {
             try await two.acquire("b", ttl: .seconds(3_000), waitingUpTo: .seconds(3_000), autoRenew: false)
         }

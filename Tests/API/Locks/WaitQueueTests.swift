@@ -5,7 +5,8 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-/// Processes on three nodes, with a clock that only the test moves. So nothing is retried, and no place ends, by itself.
+/// Processes on three nodes, with a clock that only the test moves. So nothing is retried, and no place ends, by
+/// itself.
 private final class Scene: Sendable {
     let clock = ManualClock()
     let nodes: InMemoryNodes
@@ -38,7 +39,8 @@ private final class Scene: Sendable {
         return lease
     }
 
-    /// Lets a process ask, and returns when all nodes have this many requests in the queue. It releases at once if it gets the lock.
+    /// Lets a process ask, and returns when all nodes have this many requests in the queue. It releases at once if it
+    /// gets the lock.
     @discardableResult
     func queue(
         _ process: Int, as index: Int, _ resource: Resource = "r", _ kind: LockKind<Lease> = .exclusive,

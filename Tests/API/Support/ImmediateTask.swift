@@ -1,4 +1,5 @@
-// The package supports older versions of macOS than `Task.immediate` does, and a suite cannot have an availability of its own.
+// The package supports older versions of macOS than `Task.immediate` does, and a suite cannot have an availability of
+// its own.
 
 /// Starts a task, and returns when it has suspended for the first time.
 func immediateTask<Value>(_ body: @escaping @Sendable () async -> Value) -> Task<Value, Never> {

@@ -3,7 +3,7 @@ import RedlockIO
 
 @testable import RedlockTesting
 
-/// Links to nodes in memory that show each command to a test, which may delay or drop it.
+/// A transport to in-memory nodes that first passes each command to a test, which may delay or drop the command.
 final class InterceptedTransport: Transport {
     private let transport: any Transport
     private let shouldSend: (Command) -> Bool

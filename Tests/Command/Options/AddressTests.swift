@@ -6,8 +6,8 @@ import Testing
 
 @Suite("A name with two addresses", .timeLimit(.minutes(3)), .throttled(.servers))
 struct AddressTests {
-    /// Runs a script whose node is a name. Its first address has a server of its own, with the process ID `$first` and the client `first`.
-    /// The second address leads to the cluster's node.
+    /// Runs a script whose node is a name. Its first address has a server of its own, with the process ID `$first` and
+    /// the client `first`. The second address leads to the cluster's node.
     private func expect(_ script: String, on cluster: LocalCluster, saying part: String) async throws {
         let node = cluster.nodes[0]
         let preload = try await preloading(Programs.shim("lookup")).joined(separator: " ")

@@ -22,7 +22,7 @@ struct ForeverTests {
     @Test("--forever starts the command again after a lost lock, until a signal ends it")
     func restart() async throws {
         let cluster = try await startCluster(nodes: 1)
-        // An open pipe that never has data, as under supervisord, is no obstacle.
+        // An open pipe that never has data, as under supervisord, does not block the command.
         let service = try cluster.start(
             "exec $RUN --forever --ttl 3s r -- sh -c 'echo begins; exec sleep 600' < <(exec cat 2>&-)")
         await service.skip(to: "begins")

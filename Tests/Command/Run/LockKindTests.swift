@@ -10,8 +10,8 @@ import Testing
 
 @Suite("redlock run with other kinds of locks", .throttled(.servers))
 struct LockKindTests {
-    /// Eight commands at a time write when they begin and end, while nodes are killed and started. Returns the greatest number
-    /// that ran at the same time, for each kind.
+    /// Eight commands at a time write when they begin and end, while nodes are killed and started. Returns the greatest
+    /// number that ran at the same time, for each kind.
     private static func run(
         _ cluster: LocalCluster, _ kinds: [(name: String, options: [String])]
     ) async throws -> (most: [String: Int], wasMixed: Bool) {

@@ -372,7 +372,7 @@ struct OnceTests {
     func descriptors(redirection: String, code: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
         let folder = try TemporaryFolder()
-        // The pipe of an outer run is no obstacle.
+        // The pipe of an outer run does not interfere.
         let job = "$RUN outer -- $RUN --every 366d --retry-delay 1ms r -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]' </dev/null"
         let lines = try await cluster.expect("cd \(folder.path); touch empty; \(job) \(redirection)", exits: code)
         #expect(lines.joined().contains("inherited descriptor") == (code != 0))

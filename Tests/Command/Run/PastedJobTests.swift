@@ -8,8 +8,8 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-/// Runs the command lines of the pages, by a shell instead of systemd and Kubernetes. `.ci/container` runs them under
-/// systemd and in the image, and ``JobTests`` has the line for cron.
+/// Runs the command lines of the pages, by a shell instead of systemd, Kubernetes and cron. `.ci/container` runs them
+/// under systemd and in the image.
 @Suite("Commands that people paste", .throttled(.servers))
 struct PastedJobTests {
     private static let kubernetes = "docs/operations/kubernetes.md"

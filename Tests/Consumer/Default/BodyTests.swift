@@ -3,7 +3,8 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-/// Code of a package that depends on this one. Two targets compile this file: with NonisolatedNonsendingByDefault, and without it.
+/// Code of a package that depends on this one. Two targets compile this file: with NonisolatedNonsendingByDefault, and
+/// without it.
 @Suite("Bodies in a consumer's package", .timeLimit(.minutes(2)), .throttled(.tasks))
 struct BodyTests {
     @Test("A body that is written in an actor runs on that actor", arguments: Call.allCases)

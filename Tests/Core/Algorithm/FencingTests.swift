@@ -123,8 +123,8 @@ struct FencingTests {
         }
     }
 
-    /// Node 2 accepts the offered number. Before the others do, the holder of another resource finds that node 2's clock
-    /// was set forward.
+    /// Node 2 accepts the offered number. Before the others do, the holder of another resource finds that node 2's
+    /// clock was set forward.
     @Test("A node that is quarantined during a token raise does not count as having the key")
     func quarantinedOwner() {
         play(

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RedlockCore
 
-/// Details of what the engine asks of its shell, and of what it reports to observers.
+/// Details of the engine's directives to its driver, and of its reports to observers.
 @Suite(.throttled(.computation))
 struct DirectiveTests {
     /// The names of the cases of the reports since the connections were made.

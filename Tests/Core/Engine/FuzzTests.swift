@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockCore
 
-/// Random events that a shell could produce. ``Script`` checks every directive, and ``Script/finish()`` checks the
+/// Random events that a driver could produce. ``Script`` checks every directive, and ``Script/finish()`` checks the
 /// rest: each caller gets exactly one answer, no broadcast stays open, and the engine closes once.
 ///
 /// Slow with all seeds: each has 1,000 steps.

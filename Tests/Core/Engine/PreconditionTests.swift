@@ -86,7 +86,7 @@ private final class Parts {
     var inFlight = CommandsInFlight()
     var listener = Listener(node: 0)
     var deque = Deque<Int>()
-    /// Has one contention, with a head.
+    /// Has one local queue, with a head.
     var queues = LocalQueueTable()
     var batch: Batch
 

@@ -113,7 +113,8 @@ struct KeptKeyTests {
         }
     }
 
-    /// A letter for each node: a long lock with one of two owner IDs, a short one, a foreign key, no key, or `-` for no answer.
+    /// A letter for each node: a long lock with one of two owner IDs, a short one, a foreign key, no key, or `-` for no
+    /// answer.
     private func keys(_ letters: String) -> [KeyReport?] {
         let values: [Character: StoredValue] = [
             "1": .lock(OwnerID(number: 1), label: ""), "2": .lock(OwnerID(number: 2), label: ""),

@@ -43,7 +43,7 @@ struct PauseTests {
             script.advance(by: .seconds(5))
             let caller = script.extend(lock)
             script.pause(for: .seconds(5))
-            // A shell handles its sockets before its timer.
+            // A driver handles its sockets before its timer.
             script.reply(0..<3, .granted)
             script.timer()
             var refusal = ExtensionRefusal(reason: .expired, votes: .counts((.pending, 3)))

@@ -430,7 +430,7 @@ struct ReclaimTests {
             }
             script.run(for: .seconds(15))
             let next = script.acquire()
-            // Node 2 is late with its probe, while the acquire waits for the confirmations.
+            // Node 2 is late with its probe, while the acquire waits for the primary checks.
             for node in 0...1 { script.serve(node) }
             script.advance(by: script.policy.nodeTimeout)
             script.serve(2)
@@ -444,7 +444,7 @@ struct ReclaimTests {
 }
 
 extension Script {
-    /// Deletes the record of node 0, and answers the next checks, but no vote.
+    /// Deletes the data-loss marker of node 0, and answers the next checks, but no vote.
     fileprivate func revealLoss() {
         self[server: 0].marker = nil
         advance(by: .seconds(1))

@@ -30,7 +30,7 @@ struct RepairTests {
             let lock = holdWithoutNode4(script)
             script.connected(4)
             #expect(script.sent(4) == [], "not at once")
-            // A tenth of the TTL is longer than the first pause and its random part.
+            // A tenth of the TTL is longer than the first repair delay plus its jitter.
             script.advance(to: start + .milliseconds(1_000))
             #expect(script.sent(4).count == 1)
             #expect(script.sent(4)[0].ownerID == script.sent(0)[0].ownerID)
@@ -103,7 +103,7 @@ struct RepairTests {
     func limit() {
         play(nodes: 3) { script in
             let start = script.now
-            // The keys live for a long time, and the pauses follow from the TTL of the request.
+            // The keys live for a long time, and the repair delays follow from the TTL of the request.
             let lock = script.acquire(ttl: .seconds(1))
             script.reply(0..<3, .granted)
             script.extend(lock, ttl: .seconds(1_000))

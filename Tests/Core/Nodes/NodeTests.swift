@@ -39,7 +39,7 @@ struct ConnectionTests {
 
     @Test("The pause before a reconnect doubles from 10 ms to 1 s, with a random part")
     func reconnectPause() throws {
-        // Each pause is random, in the upper half of 10, 20, 40 … ms, so that clients do not dial in step.
+        // Each backoff is random, in the upper half of 10, 20, 40 … ms, so that clients do not dial in step.
         let longest: [Int64] = [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000]
         var seen = Set<Nanoseconds>()
         for seed in 1...20 as ClosedRange<UInt64> {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RedlockCore
 
-/// Votes that wait for a confirmation which is slow, or fails.
+/// Votes that wait for a primary check that is slow, or fails.
 @Suite(.throttled(.computation))
 struct SlowPrimaryCheckTests {
     /// Only a new connection can confirm the server, and the last one is too old.

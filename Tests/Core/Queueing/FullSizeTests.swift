@@ -4,7 +4,8 @@ import Testing
 
 @testable import RedlockCore
 
-/// The limits of docs/support.md, through an outage. A stack that grows with the number of requests crashes these tests.
+/// The limits of docs/support.md, through an outage. A stack that grows with the number of requests crashes these
+/// tests.
 @Suite(.throttled(.computation))
 struct FullSizeTests {
     private static let leasesThatSurviveRestart = 40_000
@@ -95,7 +96,7 @@ extension Script {
         told.count { if case .refused(_, let refusal) = $0 { refusal.reason == reason } else { false } }
     }
 
-    /// Lets the nodes reconnect and grant every acquire. The script's own nodes know only one holder for a name.
+    /// Lets the nodes reconnect and grant every acquire. The script's own nodes support only one holder for a resource.
     fileprivate func grantEverything(for duration: Nanoseconds) {
         let end = now + duration
         while now < end {

@@ -9,7 +9,8 @@ struct SharedRefusalTests {
     private static let twoPermits = Mode.permit(0, of: 2)
     private static let eightPermits = Mode.permit(0, of: 8)
 
-    /// Lets the only node answer until it has nothing left to do. It grants these kinds of lock, and refuses the others.
+    /// Lets the only node answer until it has nothing left to do. It grants these kinds of lock, and refuses the
+    /// others.
     private func serve(_ script: Script, granting modes: [Mode] = []) {
         while let command = script.unanswered(0).first {
             let isGranted = command.isRelease || modes.map(Want.init).contains(Want(command.mode))

@@ -25,10 +25,11 @@ func play(
 
 /// An engine, a clock that stands still until the script moves it, and nodes that answer only when the script says so.
 ///
-/// It carries out the directives like a shell, and records an issue if the engine asks for something that no shell
-/// could do: a command without a connection, a broadcast left twice, a caller answered twice.
+/// The script carries out the directives like a driver, and records an issue if the engine asks for something that no
+/// driver could do: a command without a connection, a broadcast left twice, a caller answered twice.
 final class Script {
-    /// Who answers the client's own checks of a server: clock samples, probes, writes of the node record, and confirmations.
+    /// Who answers the client's own checks of a server: clock samples, probes, writes of the data-loss marker, and
+    /// primary checks.
     enum Checks {
         /// The node, unless it hangs on an earlier command. The script does not see them.
         case automatic
@@ -56,7 +57,7 @@ final class Script {
         var unanswered: [Command] = []
         /// All commands that were ever sent.
         var sent: [Command] = []
-        /// Without confirmations.
+        /// The number of dials, not counting those for primary checks.
         var dials = 0
         /// The connection for subscriptions.
         var listener: ConnectionID?
@@ -107,7 +108,7 @@ final class Script {
     private(set) var foundGone: [SessionID] = []
     /// The ends of validity of leases in doubt.
     private(set) var unconfirmedLeases: [Instant] = []
-    /// How far the client's wall clock is ahead of its boot clock; nil if the shell does not read it.
+    /// How far the client's wall clock is ahead of its boot clock; nil if the driver does not read it.
     var wallLead: Nanoseconds?
     /// Whether several requests may listen to one channel.
     var sharesChannels = false
@@ -353,7 +354,7 @@ extension Script {
 
     func isConfirming(_ node: Int) -> Bool { nodes[node].primaryCheck != nil }
 
-    /// The dial for a confirmation is identified, by default by the same server.
+    /// Answers the handshake of a primary check's dial, by default as the same server.
     func answerPrimaryCheck(_ node: Int, _ handshake: Handshake? = nil) {
         guard let connection = nodes[node].primaryCheck else { return complain("node \(node) is not being confirmed") }
         handle(.connected(node: node, connection, handshake ?? self.handshake(of: node)))
@@ -645,7 +646,7 @@ extension Script {
         for directive in directives { carryOut(directive) }
         directives += endVotes()
         answerChecks()
-        // Read the deadline as a shell does after every turn, to set its timer.
+        // Read the deadline as a driver does after every turn, to set its timer.
         _ = engine.nextDeadline
         return directives
     }
@@ -676,7 +677,7 @@ extension Script {
         return handle(.votesEnded)
     }
 
-    /// The check reads every request, so scripts with thousands of them are checked only when none is left.
+    /// The check reads every session, so scripts with thousands of sessions are checked only when none is left.
     private func check() {
         guard engine.sessions.table.count <= 200 || isClosed, let invariant = engine.check() else { return }
         complain("it does not hold that \(invariant.rawValue)")
@@ -715,7 +716,7 @@ extension Script {
             send(command, to: node)
         case .subscribe(let key, let node):
             if !nodes[node].isListening { complain("a subscription to node \(node), which has no listener") }
-            // A request for several names subscribes by itself.
+            // A request for several resources subscribes by itself.
             if nodes[node].subscriptions.contains(where: { $0.key == key }), !sharesChannels {
                 complain("subscribed twice")
             }

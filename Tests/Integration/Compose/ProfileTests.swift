@@ -26,7 +26,8 @@ struct ProfileComposeTests {
         let (holder, rival) = (try Redlock(nodes: [url]), try Redlock(nodes: [url]))
         try await holder.withLock("job", ttl: .seconds(30), waitingUpTo: .seconds(120)) { lease in
             let old = try #require(primary())
-            // Servers that have just started cannot fail over: the initial sync starts after 5 s, and a Sentinel looks for replicas every 10 s.
+            // Servers that have just started cannot fail over: the initial sync starts after 5 s, and a Sentinel looks
+            // for replicas every 10 s.
             try await eventually("a replica can take over", within: .seconds(60)) {
                 info("replication", at: old).contains("state=online")
                     && (7_311...7_313).allSatisfy { info("sentinel", at: $0).contains("slaves=1,sentinels=3") }

@@ -99,7 +99,8 @@ struct AccessTests {
         await job.expect(exit: 76)
     }
 
-    /// Without PING and CLIENT SETNAME a node still counts as connected. Refused commands would only fill the node's log.
+    /// Without PING and CLIENT SETNAME a node still counts as connected. Refused commands would only fill the node's
+    /// log.
     @Test(
         "Locking fails if any required ACL permission is removed",
         arguments: permissions.filter {

@@ -141,7 +141,7 @@ struct RejectedConnectionTests {
         try await eventually("nine connections") { server.connections.count >= 9 }
         let connections = server.connections
         try #require(connections.count >= 9)
-        // The shortest pauses between nine connections: half of 10, 20, 40 … ms, and half of one second.
+        // The shortest backoffs between nine connections: half of 10, 20, 40 … ms, and half of one second.
         let shortest = [5, 10, 20, 40, 80, 160, 320, 500].reduce(0, +)
         #expect(connections[8] - connections[0] >= .milliseconds(shortest))
         #expect(events.events.contains { $0.kind == .nodeConnected })

@@ -41,7 +41,9 @@ struct FencedResourceTests {
         let server = try await PostgreSQLServer.start()
         try server.administrate("CREATE TABLE invoice AS SELECT 42 AS id, 0::bigint AS total, 0::bigint AS fence")
         let statement = try #require(
-            TextFile.lines(of: "Sources/Redlock/Redlock.docc/Fencing.md").first { $0.contains("UPDATE invoice SET total = $1") }
+            TextFile.lines(of: "Sources/Redlock/Redlock.docc/Fencing.md").first {
+                $0.contains("UPDATE invoice SET total = $1")
+            }
         )
         .drop { $0 != "U" }.prefix { $0 != "\"" }
         func write(_ total: Int, under lease: FencedLease) throws -> Bool {

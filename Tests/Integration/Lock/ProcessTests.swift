@@ -92,8 +92,8 @@ struct ProcessTests {
             #expect(line.contains(words), "\(line)")
             #expect(!line.contains("granted"), "\(line)")
         }
-        // The pause lasts to the end of the keys at 3 s. It counts from the extension at 1 s, or from the node timeout at 2 s
-        // if the process was stopped in the turn of its grant.
+        // The pause lasts to the end of the keys at 3 s. It counts from the extension at 1 s, or from the node timeout
+        // at 2 s if the process was stopped in the turn of its grant.
         let pause = lines.compactMap { $0.split(separator: "pause of ").first?.split(separator: " ").first }
             .compactMap { Double($0) }.last
         #expect(pause ?? 0 > 500, "\(lines)")

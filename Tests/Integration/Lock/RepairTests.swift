@@ -26,7 +26,8 @@ struct RepairTests {
 
         try await fourth.start()
         await nodes.passTime(until: events) { $0.kind == .repaired && $0.node == fourth.name }
-        // The first repair starts 375 ms after the last round, or later. A renewal may fall into the same step of a manual clock.
+        // The first repair starts 375 ms after the last round, or later. A renewal may fall into the same step of a
+        // manual clock.
         let left = fourth.lifetime(of: "resource")
         #expect(left <= .milliseconds(59_625) || left == nodes[0].lifetime(of: "resource"))
         #expect(left >= lease.remaining)

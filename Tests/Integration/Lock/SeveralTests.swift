@@ -20,7 +20,7 @@ struct SeveralTests {
             for (number, redlock) in redlocks.enumerated() {
                 group.addTask {
                     for turn in 0..<8 {
-                        // Each wants its neighbour's name too, and sometimes only one.
+                        // Each client requests its neighbour's resource too, and sometimes only one resource.
                         let wanted =
                             turn % 4 == 3 ? [names[number]] : [names[number], names[(number + 1) % names.count]]
                         try await redlock.withLock(

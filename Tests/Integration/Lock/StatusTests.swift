@@ -126,7 +126,8 @@ struct StatusTests {
         node.command("CONFIG", "RESETSTAT")
         let url = "redis://looker:p@127.0.0.1:\(node.port)"
         try await cluster.expect("$R status $LOOK --node \(url) lock:r")
-        // Unlike that command, a `Redlock` can also acquire locks, so it rejects a node whose restarts it cannot detect.
+        // Unlike that command, a `Redlock` can also acquire locks, so it rejects a node whose restarts it cannot
+        // detect.
         node.command("ACL", "SETUSER", "looker", "+info")
         let redlock = try Redlock.forTest([url])
         let status = try await redlock.status(of: "lock:r")

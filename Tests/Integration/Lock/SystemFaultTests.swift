@@ -10,7 +10,8 @@ import Testing
     "System calls that fail, or do only a part", .timeLimit(.minutes(5)), .disabled(if: Sanitizer.isActive),
     .throttled(.servers))
 struct SystemFaultTests {
-    /// Lets three processes add 1 under the lock, 20 times each. Returns the faults that were made, and all other lines.
+    /// Lets three processes add 1 under the lock, 20 times each. Returns the faults that were made, and all other
+    /// lines.
     private func count(on cluster: LocalCluster, seed: UInt64, settings: [String] = []) async throws
         -> (faults: Set<Substring>, events: [String])
     {

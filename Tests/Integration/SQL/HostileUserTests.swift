@@ -24,7 +24,8 @@ struct HostileUserTests {
         """
     }
 
-    /// Starts a server on which `client` has a secret, and `poor` may create objects in `public` and in a schema of its own.
+    /// Starts a server on which `client` has a secret, and `poor` may create objects in `public` and in a schema of its
+    /// own.
     private static func sharedServer() async throws -> PostgreSQLServer {
         let server = try await PostgreSQLServer.start()
         try server.administrate(

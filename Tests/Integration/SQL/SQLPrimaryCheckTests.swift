@@ -35,7 +35,8 @@ struct SQLPrimaryCheckTests {
             primary.url.replacing(":\(primary.port)", with: ":\(proxy.ports[0])")
         ])
         let lease = try await redlock.acquire("r", ttl: .seconds(300), waitingUpTo: .seconds(60))
-        // No event shows the end of a confirmation. After this time, only a new dial or evidence lets a vote count.
+        // No event shows that a primary check has expired. After this time, only a new dial or evidence lets a vote
+        // count.
         let primaryCheckLifetime = Duration.seconds(3)
         try await Task.sleep(for: primaryCheckLifetime)
         try await lease.extend()

@@ -57,7 +57,8 @@ struct StoreIdentityTests {
         server.kill()
         try server.backUp()
         try await server.start()
-        // The backup lacks this record, so the holder notices the restore even if it renews before the command.
+        // The backup lacks this data-loss marker, so the holder notices the restore even if it renews before the
+        // command.
         try await initialize([server.url])
         let (redlock, events) = try Redlock.withQuarantine([server.url])
         let lease = try await redlock.acquire("held", ttl: .seconds(600), waitingUpTo: .zero)
@@ -278,7 +279,8 @@ struct EtcdIdentityTests {
             member.pause()
             try await eventually("it is extended") { (try? await lease.extend()) != nil }
             try await eventually("a new client gets a lock") {
-                // A new name each time, because a failed attempt may leave its key, and an election may be under way.
+                // Use a new resource each time, because a failed attempt may leave its key, and an election may be
+                // under way.
                 let client = try Redlock.forTest([url])
                 let lease = try? await client.acquire("r\(UInt64.random(in: 0 ... .max))", waitingUpTo: .zero)
                 await lease?.release()

@@ -33,7 +33,8 @@ struct OtherStoreTests {
                         do {
                             return try await redlock.tryAcquire("race \(race)", ttl: Self.ttl)
                         } catch let error as RedlockError where error.message.contains("has locked the row") {
-                            // The losers queue for the winner's row. On a busy machine, that can exceed the server's limit.
+                            // The losers queue for the winner's row. On a busy machine, that can exceed the server's
+                            // limit.
                             return nil
                         }
                     }

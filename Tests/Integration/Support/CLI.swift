@@ -1,6 +1,7 @@
 /// Runs the `redlock` command with longer timeouts, because a busy machine may delay the servers of a test.
 ///
-/// A test's own options come later on the line, so they win. For a test of the defaults, run ``Programs/redlock`` itself.
+/// A test's own options come later on the line, so they win. For a test of the defaults, run ``Programs/redlock``
+/// itself.
 enum CLI {
     /// The whole command line.
     ///

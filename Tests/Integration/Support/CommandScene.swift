@@ -7,8 +7,8 @@ extension LocalCluster {
     private static let closingInheritedDescriptors =
         #"for n in /dev/fd/*; do n=${n##*/}; ((n < 3)) || exec {n}>&-; done; "#
 
-    /// Starts a line of bash with these nodes in REDLOCK_NODES. `$R` is the command. `$RUN` and `$ACQUIRE` have the longer
-    /// timeouts of ``CLI``, and so has `$LOOK` for subcommands that acquire no lock.
+    /// Starts a line of bash with these nodes in REDLOCK_NODES. `$R` is the command. `$RUN` and `$ACQUIRE` have the
+    /// longer timeouts of ``CLI``, and so has `$LOOK` for subcommands that acquire no lock.
     func start(_ script: String) throws -> Conversation {
         try Conversation([
             "env", "--default-signal", "REDLOCK_NODES=\(urls.joined(separator: ","))", "R=\(Programs.redlock)",
@@ -30,7 +30,8 @@ extension LocalCluster {
     /// Replaces the key of a lock by that of another client.
     func takeAway(_ key: String) { onAll("SET", key, "taken", "PX", "300000") }
 
-    /// Runs a command on each node, and waits until it is done: a script that plants many keys takes seconds on a busy machine.
+    /// Runs a command on each node, and waits until it is done: a script that plants many keys takes seconds on a busy
+    /// machine.
     func onAll(_ words: String..., sourceLocation: SourceLocation = #_sourceLocation) {
         for node in nodes {
             switch try? BlockingClient(port: node.port, waitingSeconds: 120).command(words) {

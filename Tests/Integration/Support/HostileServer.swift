@@ -110,7 +110,8 @@ final class HostileServer: Sendable {
 
     deinit {
         front?.proxy.stop()
-        // Ends the loop of accepts. The descriptor stays open until then: otherwise the loop could accept on the next socket with its number.
+        // Ends the loop of accepts. The descriptor stays open until then: otherwise the loop could accept on the next
+        // socket with its number.
         shutdown(listener, Int32(SHUT_RDWR))
         accepting.async { [listener] in close(listener) }
     }

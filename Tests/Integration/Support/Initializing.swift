@@ -5,8 +5,9 @@ import RedlockTestSupport
 
 /// Declares nodes of any store empty, as `redlock init` does, so that they grant at once with the quarantine on.
 ///
-/// The functions that start servers call this, unless they get `isInitialized: false`. Each key prefix and each database has its own node
-/// record, so a test that uses one calls this again. Unlike the command, this function also accepts nodes that are in use.
+/// The functions that start servers call this, unless they get `isInitialized: false`. Each key prefix and each
+/// database has its own data-loss marker, so a test that uses one calls this again. Unlike the command, this function
+/// also accepts nodes that are in use.
 func initialize(_ urls: [String], keyPrefix: String = "", partitions: Int = 1) async throws {
     let keySpaces = Partition.all(partitions).map { KeySpace(prefix: Array(keyPrefix.utf8), partition: $0) }
     try await onOwnThread {

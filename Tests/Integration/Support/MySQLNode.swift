@@ -13,7 +13,8 @@ extension MySQLServer: SQLTestServer {
         return server
     }
 
-    /// Returns when the replica has caught up. It begins with the template's data, and without the node record it would look like a new server.
+    /// Returns when the replica has caught up. The replica begins with the template's data, and without the data-loss
+    /// marker it would look like a new server.
     func standby() async throws -> any SQLTestServer {
         let server = try await Self.start(product, settings: ["--read-only"], isInitialized: false)
         try server.administrate(

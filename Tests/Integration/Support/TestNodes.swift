@@ -50,7 +50,7 @@ enum Store: CaseIterable, Sendable, CustomTestStringConvertible {
 protocol TestNode: Sendable {
     /// Its name in votes and events.
     var name: String { get }
-    /// The number of keys other than node records; nil if the node does not answer.
+    /// The number of keys other than data-loss markers; nil if the node does not answer.
     var keyCount: Int? { get }
 
     /// The value of a lock's key; nil if there is none, or if the node does not answer.
@@ -167,7 +167,8 @@ struct TestNodes: Sendable, RandomAccessCollection {
 
     // MARK: Keys
 
-    /// The owner ID of a key on each node, without the holder's label; nil if there is none, or if the node does not answer.
+    /// The owner ID of a key on each node, without the holder's label; nil if there is none, or if the node does not
+    /// answer.
     func values(of key: String) -> [String?] { map { $0.value(of: key).map { String($0.prefix(40)) } } }
 
     func hasKey(_ key: String) -> Bool { values(of: key).contains { $0 != nil } }
@@ -212,8 +213,8 @@ struct TestNodes: Sendable, RandomAccessCollection {
         }
     }
 
-    /// Runs the body while time passes. On nodes with a clock of their own, it passes as fast as this machine can let it:
-    /// what takes a minute on real servers takes a moment.
+    /// Runs the body while time passes. On nodes with a clock of their own, it passes as fast as this machine can let
+    /// it: what takes a minute on real servers takes a moment.
     func whileTimePasses<Value>(_ body: () async throws -> Value) async rethrows -> Value {
         guard case .memory(_, let clock?) = kind else { return try await body() }
         let passing = Task {

@@ -110,7 +110,7 @@ struct TLSWireTests {
     /// Slow: each connection has a handshake.
     @Test("a coordinator that reconnects 200 times leaks no descriptor and no memory", .timeLimit(.minutes(5)))
     func reconnects() async throws {
-        // Pauses between connections grow to a second, so 15 names of one server reconnect at the same time.
+        // The reconnect backoff grows to a second, so 15 names of one server reconnect at the same time.
         let names = 15
         let cluster = try await startCluster(nodes: 1, by: .tls)
         let node = cluster.nodes[0]

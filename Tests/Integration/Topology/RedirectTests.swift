@@ -17,7 +17,8 @@ struct RedirectTests {
 
     private func ask(_ server: Int) -> String { "-ASK 1 :\(servers.nodes[server].port)" }
 
-    /// What the client gets for as many `INCR` commands as the owner has answers. It closes the connection after `count` replies.
+    /// What the client gets for as many `INCR` commands as the owner has answers. It closes the connection after
+    /// `count` replies.
     private func replies(after answers: [String], count: Int) async throws -> [Reply] {
         let owner = try NodeAddress("redis://127.0.0.1:1/1")
         var replies: [Reply] = []

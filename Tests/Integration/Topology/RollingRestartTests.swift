@@ -5,7 +5,8 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-/// Restarts four of five initialized nodes in turn while the fifth is down, beside a running job and a client with the default settings.
+/// Restarts four of five initialized nodes in turn while the fifth is down, beside a running job and a client with the
+/// default settings.
 struct RollingRestart {
     private static let downtime = Duration.seconds(2)
     /// Longer than the quarantine of 3 s, and much shorter than the recovery of 36 s.

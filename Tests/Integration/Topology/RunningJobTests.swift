@@ -6,7 +6,8 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-/// The table of topologies.md: what a running job and a service see when their servers restart or fail over. Neither has any options.
+/// The table of topologies.md: what a running job and a service see when their servers restart or fail over. Neither
+/// has any options.
 @Suite("A running job and a service with default settings", .throttled(.servers))
 struct RunningJobTests {
     enum Event: String, CaseIterable {
@@ -73,7 +74,7 @@ struct RunningJobTests {
         withExtendedLifetime(happen) {}
     }
 
-    /// Locks ten new names a second, one after the other, until the task is cancelled.
+    /// Locks ten new resources a second, one after the other, until the task is cancelled.
     private func serveRequests(with client: Redlock) async -> (failures: [RedlockError], longestWait: Duration) {
         var failures: [RedlockError] = []
         var longestWait = Duration.zero
@@ -113,7 +114,7 @@ struct RunningJobTests {
             let cluster = try await startCluster(nodes: 2, persistence: .none)
             try await cluster.nodes[1].follow(cluster.nodes[0])
             func happen() async throws {
-                // A replica without the node's record would look like a new server, on which jobs wait for only 3 s.
+                // A replica without the data-loss marker would look like a new server, on which jobs wait for only 3 s.
                 try await eventually("the replica follows") { cluster.nodes[1].command("EXISTS", "job") == .integer(1) }
                 cluster.nodes[0].kill()
                 if event == .latePromotion { try await Task.sleep(for: .seconds(15)) }

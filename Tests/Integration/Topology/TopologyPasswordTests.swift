@@ -7,7 +7,8 @@ import Testing
 
 @Suite("Every connection of a topology signs in", .timeLimit(.minutes(5)), .throttled(.servers))
 struct TopologyPasswordTests {
-    /// Returns a holder that signs in as the only user who may lock. The default user keeps what the test and the Sentinels need.
+    /// Returns a holder that signs in as the only user who may lock. The default user keeps what the test and the
+    /// Sentinels need.
     private func hold(at url: String, on servers: LocalCluster) async throws -> (Redlock, Lease) {
         servers.onAll("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all")
         servers.onAll("ACL", "SETUSER", "default", "-eval", "-evalsha", "-get", "-set", "-time")

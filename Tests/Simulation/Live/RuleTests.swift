@@ -4,7 +4,8 @@ import Testing
 
 @testable import RedlockLive
 
-/// A planted bug reaches only the first mistake that its rule looks for. These records reach the others, without servers.
+/// A planted bug reaches only the first mistake that its rule looks for. These records reach the others, without
+/// servers.
 @Suite("The rules of a check, on written records", .throttled(.computation))
 struct RuleTests {
     /// The records of a run on three nodes. Clients and locks count from 1, and times are in seconds.

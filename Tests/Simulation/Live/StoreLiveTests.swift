@@ -6,7 +6,8 @@ import Testing
 
 @testable import RedlockSimulationTests
 
-/// Live runs on real servers of other stores, which are killed and paused. On a machine that is too busy, a run is inconclusive.
+/// Live runs on real servers of other stores, which are killed and paused. On a machine that is too busy, a run is
+/// inconclusive.
 @Suite(
     "redlock-sim live --store", .slow("faults in real time, and the time until all leases are over"),
     .throttled(.servers))

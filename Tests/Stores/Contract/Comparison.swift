@@ -9,8 +9,8 @@ import Testing
 
 /// Sends the same commands to a server and to the model, and throws at the first difference. It blocks.
 ///
-/// The model reads its clock just before a command is sent. If a key ends while the command is under way, both answers are right,
-/// and another story begins. So a busy machine makes the test slower, and never fails it.
+/// The model reads its clock just before a command is sent. If a key ends while the command is under way, both answers
+/// are right, and another story begins. So a busy machine makes the test slower, and never fails it.
 final class Comparison {
     struct Difference: Error, CustomStringConvertible {
         let description: String
@@ -70,7 +70,8 @@ final class Comparison {
         try require(left == 0, "the machine is too busy to compare anything")
     }
 
-    /// One to three commands. Their owner IDs differ, because a link may skip an acquire whose release is in the same batch.
+    /// One to three commands. Their owner IDs differ, because a transport may skip an acquire whose release is in the
+    /// same batch.
     private func nextBatch() -> [Command] {
         guard random.next() % 30 > 0 else { return [Command(asking: .clock)] }
         var ownerIDs: Set<OwnerID> = []
@@ -125,7 +126,8 @@ final class Comparison {
 // MARK: - Many names at once
 
 extension Comparison {
-    /// Compares large batches of plain locks, which links send as few scripts or statements. No key expires meanwhile.
+    /// Compares large batches of plain locks, which transports send as few scripts or statements. No key expires
+    /// meanwhile.
     func runCrowds(batches: Int) throws {
         setOutOfMemory(false)
         try beginStory(names: 90)
@@ -156,7 +158,8 @@ extension Comparison {
 // MARK: - Time and faults
 
 extension Comparison {
-    /// The clock is never set back across an expiry. Whether such a key returns depends on when the server last cleaned up.
+    /// The clock is never set back across an expiry. Whether such a key returns depends on when the server last cleaned
+    /// up.
     private func setClock(by amount: Nanoseconds) {
         guard let setClock = subject.setClock, wall + amount > lastExpiry + slowest * 2 + .seconds(1) else { return }
         let expiries = story.expiries.map(Nanoseconds.milliseconds)

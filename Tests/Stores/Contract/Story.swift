@@ -2,7 +2,7 @@ import RedlockCore
 import RedlockNodeModel
 import RedlockSimulation
 
-/// Random commands on names that the server has not seen before, and what the model answers.
+/// Random commands on resources that the server has not seen before, and the model's answers.
 struct Story {
     /// A third client is subscribed to the first.
     let names: [[UInt8]]
@@ -31,7 +31,8 @@ struct Story {
     /// Returns the command as this client sends it.
     mutating func send(_ command: Command, from client: Int) -> Command {
         var command = command
-        // A reader or a permit is known by its label too. No ticket can pass it on, so another client can only remove it.
+        // A reader or a permit is known by its label too. No ticket can pass it on, so another client can only remove
+        // it.
         if command.mode.hasSharedHolders, let others = setters[command.ownerID], others != [client] {
             command = Command(.verb(.release()), key: command.key, ownerID: command.ownerID, mode: command.mode)
         }
@@ -81,7 +82,7 @@ extension Story {
         return Command(.write(value, milliseconds: random.choose([nil, 86_400_000])), key: key, ownerID: .anonymous)
     }
 
-    /// A command for most names, with long shared holders of one kind. Most owner IDs are those of the holders.
+    /// A command for most resources, with long shared holders of one kind. Most owner IDs are those of the holders.
     mutating func nextCrowd(_ random: inout SplitMix64) -> [Command] {
         let verbs: [Verb] = [
             .acquire(milliseconds: 600_000), .acquire(milliseconds: 600_000), .extend(milliseconds: 900_000),

@@ -4,7 +4,8 @@ import Testing
 
 @testable import RedlockRedis
 
-/// The order of replies within one write, which a test cannot control on a real server. FailoverServiceTests has a real `FLUSHALL`.
+/// The order of replies within one write, which a test cannot control on a real server. FailoverServiceTests has a real
+/// `FLUSHALL`.
 @Suite("The check of a node's marker after lock commands", .throttled(.computation))
 struct MarkerCheckTests {
     private static let acquire = Command.Operation.verb(.acquire(milliseconds: 1))
@@ -15,7 +16,7 @@ struct MarkerCheckTests {
 
     init() { reader.markerCheck = MarkerCheck(marker: Self.marker) }
 
-    /// Returns whether the write ends with a read of the record.
+    /// Returns whether the write ends with a read of the data-loss marker.
     @discardableResult
     private mutating func write(_ operations: Command.Operation...) -> Bool {
         reader.expect(operations.map { AnswerReader.Expectation($0) })

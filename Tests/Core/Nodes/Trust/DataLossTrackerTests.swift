@@ -8,7 +8,8 @@ struct DataLossTrackerTests {
     private let policy = Policy(nodes: 1)
     private let start = Instant(nanoseconds: 0) + .seconds(1_000)
 
-    /// Shows the client a server whose clock reads 1,000 s. Returns the record that the client wants to store.
+    /// Shows the client a server whose clock reads 1,000 s. Returns the data-loss marker that the client wants to
+    /// store.
     @discardableResult
     private func show(
         _ server: String, marker: String?, to tracker: inout DataLossTracker, lastContact: Instant = .distantPast

@@ -97,7 +97,7 @@ final class NodeTrustTests {
         let id = try #require(trust.lossTracker.proposedID)
         let stored = marker(of: "a", id: isOwn ? id : ~id, age: 0)
         show("a", marker: stored)
-        // A slow answer makes the record look younger.
+        // A slow answer makes the data-loss marker look younger.
         let clock = Nanoseconds(now.nanoseconds)
         advance(seconds: 1)
         show("a", marker: stored) { $0.clock = clock }

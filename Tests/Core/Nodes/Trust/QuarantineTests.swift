@@ -4,7 +4,7 @@ import Testing
 
 @testable import RedlockCore
 
-/// When a node that may have lost locks grants again, and how its record lets clients agree on that.
+/// When a node that may have lost locks grants again, and how its data-loss marker lets clients agree on that.
 @Suite(.throttled(.computation))
 struct QuarantineTests {
     /// The quarantine of a request.
@@ -17,7 +17,8 @@ struct QuarantineTests {
         try RedlockCoreTests.play(nodes: nodes, connected: false, checks: .scripted, change, script: script)
     }
 
-    /// For how many seconds a new process has to wait, if it starts at this second. Updates the server's record.
+    /// Returns how many seconds a new process has to wait, if it starts at this second. Updates the server's data-loss
+    /// marker.
     private func wait(
         at server: inout Script.Server, second: Int64 = 0, for workload: Workload = .request,
         times: QuarantineTimes = .standard
@@ -367,7 +368,7 @@ extension Script {
         told.contains { if case .granted(lock, _) = $0 { true } else { false } }
     }
 
-    /// Whether a lock of another name is granted now. It is released again.
+    /// Whether a lock on another resource is granted now. The lock is released again.
     func isGranted() -> Bool {
         let lock = acquire("another")
         run()
@@ -376,7 +377,8 @@ extension Script {
         return wasGranted(lock)
     }
 
-    /// Ends the node's connection, and lets the next one reach a server without keys; by default one that has just started.
+    /// Ends the node's connection, and lets the next one reach a server without keys; by default one that has just
+    /// started.
     func replace(_ node: Int, by server: Server? = nil) {
         disconnect(node)
         expireKeys(on: node)
