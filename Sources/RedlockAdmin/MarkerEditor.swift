@@ -27,7 +27,7 @@ package final class MarkerEditor {
             switch handshake.primary {
             case .failure(let error): throw Failure(description: error.text)
             case .success(let serverInfo) where serverInfo.clock == nil:
-                throw Failure(description: serverInfo.hidden ?? "the node record cannot be read")
+                throw Failure(description: serverInfo.hidden ?? "the data-loss marker cannot be read")
             case .success(let serverInfo): self.serverInfo = serverInfo
             }
         } catch {
@@ -62,7 +62,7 @@ package final class MarkerEditor {
             if case .failed(let error) = answers.first { throw Failure(description: error.text) }
         default: break
         }
-        throw Failure(description: "a client has just changed the node record; try again")
+        throw Failure(description: "a client has just changed the data-loss marker; try again")
     }
 
     private static func nextEvent(of transport: BlockingTransport) throws -> ConnectionEvent {

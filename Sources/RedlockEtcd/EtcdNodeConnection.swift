@@ -112,7 +112,8 @@ extension EtcdNodeConnection {
         session?.follow("/v3/watch", request: EtcdRequest.watch(EtcdKeys.marker, onlyDeletions: true)) { [self] part in
             guard phase == .connecting, part["created"] == .bool(true), part["canceled"] == nil else {
                 return end(
-                    EtcdFailure(text: "the node record was deleted, or its watch was cancelled", kind: .unreachable))
+                    EtcdFailure(
+                        text: "the data-loss marker was deleted, or its watch was cancelled", kind: .unreachable))
             }
             phase = .ready
             cluster = serverInfo.name

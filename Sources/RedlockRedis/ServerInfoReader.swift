@@ -46,7 +46,7 @@ package enum ServerInfoReader {
             return .unfit("this is a Sentinel; write redis+sentinel://HOST:PORT/NAME")
         }
         var serverInfo = ServerInfo()
-        for (command, reply) in zip(["INFO", "INFO", "TIME", "GET of the record"], replies) {
+        for (command, reply) in zip(["INFO", "INFO", "TIME", "GET of the data-loss marker"], replies) {
             guard case .error(let text) = reply else { continue }
             // The server is not ready if it is loading data or running a long script, or if INFO has a transient error.
             // After any other error the server can still grant locks, so continue.

@@ -71,7 +71,7 @@ extension NodeFindings {
                     .unknown, code: .unidentified,
                     seen: "the server hides information that the quarantine needs (\(hidden))",
                     risk:
-                        "Without run_id and role, clients cannot detect a failover or a restart that loses locks but keeps the node record. "
+                        "Without run_id and role, clients cannot detect a failover or a restart that loses locks but keeps the key \(DataLossMarker.name). "
                         + "Without TIME or the key \(DataLossMarker.name), each process may wait for a whole quarantine.",
                     change:
                         "Grant the missing permissions, and check --key-prefix. If this is a proxy, connect directly to the server."

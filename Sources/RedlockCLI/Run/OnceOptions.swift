@@ -41,7 +41,7 @@ struct OnceOptions: Sendable {
         .init("rerun", help: "run now, even if the run is done or has no attempts left"),
         .init("once-ok", help: "exit with 0 if this run is done, skipped or (with a schedule) in progress elsewhere"),
         .init("attempts", value: .text("COUNT"), help: "maximum attempts per run (7; with --once: no limit)"),
-        .init("retry-delay", value: .text("TIME"), help: "pause after a failure; doubles up to 6m (10s)"),
+        .init("retry-delay", value: .text("TIME"), help: "delay after a failure; doubles up to 6m (10s)"),
         .init("starting-deadline", value: .text("TIME"), help: "skip a run that is more than TIME late (none)"),
     ]
 

@@ -96,11 +96,11 @@ struct WaitTests {
     }
 
     @Test("redlock run reports NOPERM if the user may not read the data-loss marker")
-    func recordDenied() async throws {
+    func markerDenied() async throws {
         let cluster = try await startCluster(
             nodes: 1, options: ["--user", "bob", "on", ">secret1", "~r", "~r{r}*", "+@all"])
         let node = "--node redis://bob:secret1@127.0.0.1:\(cluster.nodes[0].port)"
         try await cluster.expect(
-            "$R run -n --node-timeout 10s \(node) r -- true", saying: "the record: NOPERM")
+            "$R run -n --node-timeout 10s \(node) r -- true", saying: "the data-loss marker: NOPERM")
     }
 }
