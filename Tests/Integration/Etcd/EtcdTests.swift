@@ -293,12 +293,14 @@ struct EtcdTests {
     @Test("Many clients can extend one ticket at once")
     func sharedTicket() async throws {
         let server = try await EtcdServer.start()
-        let clients = try (0..<6).map { _ in try Redlock.forTest([server.url]) }
+        let clients = try (0..<16).map { _ in try Redlock.forTest([server.url]) }
         let ticket = try await clients[0].acquire("resource", ttl: Self.ttl, waitingUpTo: .zero).detach()
+        // An adoption may take only 3 s, which 16 contenders can exceed on a busy machine. An extension has more time.
+        var leases: [Redlock.Lease] = []
+        for client in clients { leases.append(try await client.adopt(ticket, autoRenew: false)) }
         try await withThrowingTaskGroup { group in
-            for client in clients {
+            for lease in leases {
                 group.addTask {
-                    let lease = try await client.adopt(ticket, autoRenew: false)
                     for _ in 0..<2 { try await lease.extend() }
                     _ = try await lease.detach()
                 }
