@@ -124,6 +124,7 @@ struct InstallationTests {
             ("share/zsh/site-functions/_redlock", "#compdef redlock"),
             ("share/fish/vendor_completions.d/redlock.fish", "# Completion of redlock for fish"),
             ("share/doc/redlock/docs/reference/command.md", "# "),
+            ("share/doc/redlock/Sources/Redlock/Redlock.docc/Fencing.md", "# "),
         ] {
             #expect(Folder.text(of: "\(root)/\(file)")?.hasPrefix(beginning) == true, "\(file)")
         }
