@@ -213,4 +213,5 @@ model:
 
 docs:
 	@NEEDS=traits .ci/needs
+	@NEEDS=docs .ci/needs
 	@.ci/docs $(TESTED) $(SWIFT_FLAGS)
