@@ -32,7 +32,7 @@ let library: [Target] = [
     // The C library, all that differs between operating systems, and the text of settings and messages.
     .target(
         name: "RedlockPlatform", dependencies: [.target(name: "CRedlockLinux", condition: .when(platforms: [.linux]))]),
-    // What the links to all stores share: the event loop, addresses and clocks.
+    // What the transports of all stores share: the event loop, addresses and clocks.
     .target(name: "RedlockIO", dependencies: ["RedlockCore", "RedlockPlatform"]),
     .target(name: "RedlockRedis", dependencies: base + ["CRedlockHiredis", openSSL]),
     .target(

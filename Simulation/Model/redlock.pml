@@ -230,7 +230,7 @@ inline check_beliefs() {
     assert(stays_lapsed)
 }
 
-/* The one exception is that of fencing.md, "Lost numbers": a node lost a number, and the client's clock is behind it. */
+/* The one exception (docs/guarantees.md#fencing-tokens-rise): a node lost a number, and the client's clock is behind it. */
 inline check_token() {
     tokens_rise = NUMBERS == 0 || me.number > last_number || me.number <= lost_number;
     assert(tokens_rise);

@@ -44,11 +44,11 @@ extension Mutant {
                 killedBy: twoHolders,
                 workload: { $0.switchOverTwice() }),
             patched(
-                "record-not-shared", summary: "each process begins a quarantine of its own",
+                "marker-not-shared", summary: "each process begins a quarantine of its own",
                 killedBy: [.recovery, .liveness],
                 workload: { $0.failOverUnderFleet() }),
             patched(
-                "lost-record-ignored", summary: "a lost record does not start a quarantine", killedBy: [.quarantine],
+                "lost-marker-ignored", summary: "a lost marker does not start a quarantine", killedBy: [.quarantine],
                 workload: { $0.flushBetweenLocks() }),
             patched(
                 "without-confirmation", summary: "an open connection is trusted forever", killedBy: twoHolders,

@@ -4,9 +4,9 @@ import Testing
 
 @testable import Redlock
 
-@Suite("Agenda", .throttled(.tasks))
+@Suite("The timer heap", .throttled(.tasks))
 struct TimerHeapTests {
-    @Test("the agenda returns due items earliest first, and skips removed items")
+    @Test("The heap returns due items earliest first, and skips removed items")
     func order() {
         let pauses = [5, 3, 9, 1, 7].map { Sleep(until: Instant(nanoseconds: $0)) }
         var heap = TimerHeap<Sleep>()

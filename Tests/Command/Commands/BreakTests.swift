@@ -13,7 +13,7 @@ import Testing
 struct BreakTests {
     @Test(
         "after breakLock, a waiter gets the lock at once, and the old holder's next extension fails",
-        arguments: Store.links)
+        arguments: Store.available)
     func wakes(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (holder, connections) = try nodes.observed()

@@ -27,7 +27,7 @@ struct CancellationTests {
 
     @Test(
         "an acquire that is cancelled during the vote does not wait for hung nodes, and leaves no key",
-        arguments: Store.links)
+        arguments: Store.available)
     func duringVotes(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed { $0.nodeTimeout = .seconds(60) }
@@ -94,7 +94,9 @@ struct CancellationTests {
         #expect(!nodes.hasKey("resource"))
     }
 
-    @Test("cancelling many waiters at arbitrary moments leaves no key", .timeLimit(.minutes(2)), arguments: Store.links)
+    @Test(
+        "cancelling many waiters at arbitrary moments leaves no key", .timeLimit(.minutes(2)),
+        arguments: Store.available)
     func atRandom(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed {

@@ -26,7 +26,7 @@ struct DistanceTests {
         }
     }
 
-    private static let stores = Store.links.filter { !["on memory", "on mixed"].contains($0.testDescription) }
+    private static let stores = Store.available.filter { !["on memory", "on mixed"].contains($0.testDescription) }
 
     @Test("A first attempt gets a free lock although connecting takes longer than the node timeout", arguments: stores)
     func connecting(on store: Store) async throws {

@@ -114,7 +114,8 @@ struct FaultTests {
     }
 
     @Test(
-        "Two of five nodes that fail after connecting do not delay a lock", arguments: Fault.whileConnected, Store.links
+        "Two of five nodes that fail after connecting do not delay a lock", arguments: Fault.whileConnected,
+        Store.available
     )
     func minorityLater(_ fault: Fault, on store: Store) async throws {
         let nodes = try await startNodes(on: store)
@@ -189,7 +190,7 @@ struct FaultTests {
         await redlock.shutdown()
     }
 
-    @Test("A SET that was applied without a reply is released when the node answers again", arguments: Store.links)
+    @Test("A SET that was applied without a reply is released when the node answers again", arguments: Store.available)
     func lateSet(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()
@@ -221,7 +222,7 @@ struct FaultTests {
         await redlock.shutdown()
     }
 
-    @Test("A restarted node is used again, although it no longer knows the script", arguments: Store.links)
+    @Test("A restarted node is used again, although it no longer knows the script", arguments: Store.available)
     func restart(on store: Store) async throws {
         let nodes = try await startNodes(1, on: store)
         let redlock = try nodes.client()

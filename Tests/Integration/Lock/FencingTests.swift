@@ -103,7 +103,8 @@ struct FencingTests {
 
     /// Every store must return a large number unchanged. The client decides which numbers are bad.
     private static let badNumbers: [(Int64, Store)] =
-        Store.links.map { ((1 << 53) - 2, $0) } + Store.all.flatMap { [(highestToken - 1, $0), ((1 << 52) + 1, $0)] }
+        Store.available.map { ((1 << 53) - 2, $0) }
+        + Store.all.flatMap { [(highestToken - 1, $0), ((1 << 52) + 1, $0)] }
 
     @Test(
         "A corrupt fencing counter on one of five nodes blocks no client and causes no bad token",
@@ -189,7 +190,7 @@ struct FencingTests {
         #expect(!nodes.hasKey("r"))
     }
 
-    @Test("Tokens rise from holder to holder, while scripts are flushed and nodes restart", arguments: Store.links)
+    @Test("Tokens rise from holder to holder, while scripts are flushed and nodes restart", arguments: Store.available)
     func rising(on store: Store) async throws {
         let nodes = try await startNodes(5, on: store)
         let tokens = Locked<[Int64]>([])

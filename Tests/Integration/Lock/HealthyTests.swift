@@ -41,7 +41,7 @@ struct HealthyTests {
         #expect(!cluster.hasKey("invoice:42"))
     }
 
-    @Test("A second holder is refused, and gets the lock after the release", arguments: Store.links)
+    @Test("A second holder is refused, and gets the lock after the release", arguments: Store.available)
     func exclusion(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let anna = try nodes.client()
@@ -166,7 +166,7 @@ struct HealthyTests {
         }
     }
 
-    @Test("Shutdown refuses waiters, tells holders to stop, and waits for their releases", arguments: Store.links)
+    @Test("Shutdown refuses waiters, tells holders to stop, and waits for their releases", arguments: Store.available)
     func shutdown(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()
@@ -202,7 +202,7 @@ struct HealthyTests {
         arguments: [
             Resource(bytes: [0, 0xff, 0x0d, 0x0a, 0x20]), "with spaces and *$\r\n",
             Resource(String(repeating: "x", count: 1_020)),
-        ], Store.links)
+        ], Store.available)
     func names(_ resource: Resource, on store: Store) async throws {
         let nodes = try await startNodes(1, on: store)
         try await initialize(nodes.urls, keyPrefix: "pre:")
@@ -218,7 +218,7 @@ struct HealthyTests {
         await redlock.shutdown()
     }
 
-    @Test("A hundred tasks hold and release a thousand locks, and no two share a resource", arguments: Store.links)
+    @Test("A hundred tasks hold and release a thousand locks, and no two share a resource", arguments: Store.available)
     func many(on store: Store) async throws {
         let nodes = try await startNodes(on: store)
         // No attempt may outlast the quarantine, and this load can take over 3 s on a busy machine.

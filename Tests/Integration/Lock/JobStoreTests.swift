@@ -67,7 +67,7 @@ struct JobStoreTests {
         #expect(cluster.nodes[0].command("EXISTS", "job") == .integer(0))
     }
 
-    @Test("Jobs work on three nodes of each store", arguments: Store.links)
+    @Test("Jobs work on three nodes of each store", arguments: Store.available)
     func onNodes(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         try await JobChecks(one: nodes.client(), other: nodes.client()).all()

@@ -70,7 +70,7 @@ struct LossTests {
         await redlock.shutdown()
     }
 
-    @Test("An extension that fails leaves the lease unchanged, and deletes nothing", arguments: Store.links)
+    @Test("An extension that fails leaves the lease unchanged, and deletes nothing", arguments: Store.available)
     func failedExtension(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.client()

@@ -10,7 +10,7 @@ import Testing
 @Suite("A minimum hold", .throttled(.servers))
 struct MinimumHoldTests {
 
-    @Test("After a release, the key blocks other clients for the rest of the minimum hold", arguments: Store.links)
+    @Test("After a release, the key blocks other clients for the rest of the minimum hold", arguments: Store.available)
     func minimumHold(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.client(), try nodes.client())

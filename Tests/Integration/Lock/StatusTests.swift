@@ -11,7 +11,8 @@ import Testing
 /// `redlock.status(of:)` and `redlock status`.
 @Suite("Who holds a lock", .throttled(.servers))
 struct StatusTests {
-    @Test("status shows a held lock's holder, remaining time and fencing token on every node", arguments: Store.links)
+    @Test(
+        "status shows a held lock's holder, remaining time and fencing token on every node", arguments: Store.available)
     func held(on store: Store) async throws {
         let nodes = try await startNodes(5, on: store)
         let (holder, connections) = try nodes.observed {
@@ -97,7 +98,7 @@ struct StatusTests {
         await redlock.shutdown()
     }
 
-    @Test("status names the nodes that do not answer, and is unclear if too few answer", arguments: Store.links)
+    @Test("status names the nodes that do not answer, and is unclear if too few answer", arguments: Store.available)
     func silence(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed { $0.nodeTimeout = .seconds(2) }

@@ -38,7 +38,7 @@ struct WaitingTests {
 
     @Test(
         "A release wakes a waiter of another instance, also after a short hold",
-        arguments: [1, 2, 3, 5].flatMap { count in (count == 3 ? Store.links : Store.all).map { (count, $0) } })
+        arguments: [1, 2, 3, 5].flatMap { count in (count == 3 ? Store.available : Store.all).map { (count, $0) } })
     func release(count: Int, on store: Store) async throws {
         let nodes = try await startNodes(count, on: store)
         let (holder, _) = try nodes.observed()
@@ -129,7 +129,7 @@ struct WaitingTests {
         await redlock.shutdown()
     }
 
-    @Test("Fallback polling notices a key that was deleted without a notification", arguments: Store.links)
+    @Test("Fallback polling notices a key that was deleted without a notification", arguments: Store.available)
     func foreign(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         nodes.occupy("resource", for: .seconds(300))
@@ -142,7 +142,7 @@ struct WaitingTests {
         await redlock.shutdown()
     }
 
-    @Test("The keys of a dead holder are taken after they expire", arguments: Store.links)
+    @Test("The keys of a dead holder are taken after they expire", arguments: Store.available)
     func expiry(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         let other = nodes.occupy("resource", for: .seconds(2))

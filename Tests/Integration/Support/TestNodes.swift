@@ -31,17 +31,17 @@ enum Store: CaseIterable, Sendable, CustomTestStringConvertible {
 
     /// For tests of what the connections to a store do: every store of this build. With all traits such a test
     /// takes more than 5 s, because servers of each store start for it.
-    static let links = allCases
+    static let available = allCases
 
     #if Etcd
     /// etcd expires locks in whole seconds, from 5 s on, and always keeps its writes.
-    static let linksButEtcd = links.filter { $0 != .etcd }
+    static let availableButEtcd = available.filter { $0 != .etcd }
     #else
-    static let linksButEtcd = links
+    static let availableButEtcd = available
     #endif
 
     /// How much longer than asked a node keeps a key. Of mixed nodes, the fourth is an etcd and differs.
-    var overtime: Duration { Self.linksButEtcd.contains(self) ? .zero : .seconds(4) }
+    var overtime: Duration { Self.availableButEtcd.contains(self) ? .zero : .seconds(4) }
 
     var testDescription: String { "on \(self)" }
 }
