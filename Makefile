@@ -213,5 +213,4 @@ model:
 
 docs:
 	@NEEDS=traits .ci/needs
-	@NEEDS=docs .ci/needs
 	@.ci/docs $(TESTED) $(SWIFT_FLAGS)
