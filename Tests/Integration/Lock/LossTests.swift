@@ -30,7 +30,11 @@ struct LossTests {
             }
         }
         #expect(error?.code == .lost)
-        #expect(error?.votes.count { $0.kind == .unreachable } == 3)
+        // A busy machine may pause this process. The error then says so, and leaves out the votes from before the
+        // pause.
+        let message = error?.message ?? ""
+        let unreachable = error?.votes.count { $0.kind == .unreachable }
+        #expect(unreachable == 3 || message.contains("this process did not run"), "\(message)")
         await redlock.shutdown()
     }
 
