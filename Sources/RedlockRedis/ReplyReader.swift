@@ -173,8 +173,9 @@ protocol ReplySource {
         }
         // hiredis reports "Out of memory" when our `createArray` callback rejects an array by returning nil.
         if text == "Out of memory" {
+            let limit = content == .keys ? Self.maximumKeys : Self.maximumElements
             return ProtocolError(
-                description: "array exceeds \(Self.maximumElements) elements or \(Self.maximumDepth) levels of nesting")
+                description: "array exceeds \(limit) elements or \(Self.maximumDepth) levels of nesting")
         }
         return ProtocolError(description: text.isEmpty ? "not the Redis protocol" : text.printable)
     }

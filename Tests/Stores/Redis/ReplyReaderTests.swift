@@ -242,6 +242,16 @@ struct ReplyReaderTests {
         #expect(throws: ReplyReader.ProtocolError.self) { try read(text) }
     }
 
+    @Test(
+        "The error for a long array names the limit of that reader",
+        arguments: [(ReplyReader.Content.answers, 64), (.keys, 16_384)])
+    func limitInMessage(content: ReplyReader.Content, limit: Int) throws {
+        let reader = ReplyReader(expecting: content)
+        try feed("*\(limit + 1)\r\n", to: reader)
+        let error = #expect(throws: ReplyReader.ProtocolError.self) { try reader.next() }
+        #expect(error?.description.hasPrefix("array exceeds \(limit) elements") == true)
+    }
+
     @Test("An array with the maximum of elements is read")
     func largestArray() throws {
         let count = ReplyReader.maximumElements
