@@ -44,22 +44,16 @@ package struct StoredKeys: Sendable {
         package var permit: UInt16?
     }
 
-    /// Metadata about the command that set a key. Redis stores nothing like it, but the simulator's history needs it.
+    /// Metadata about the command that set a key. Redis stores nothing like it, but simulations and tests need it.
     package struct Origin: Sendable {
         /// The number of the attempt that set the key. Attempts are numbered across the whole simulation.
         package var attempt: Int32
-        /// The connection over which the key was set. `setAt` is the time of that write in the simulation, not on the
-        /// node's clock.
-        package var connection: UInt32
-        package var setAt: Int64
+        /// The client that set the key, as in-memory nodes number their clients; 0 if unknown.
+        package var client: UInt32
 
-        /// A time later than any real time, but small enough that additions do not overflow.
-        package static let never = Int64.max / 4
-
-        package init(attempt: Int32 = 0, connection: UInt32 = 0, setAt: Int64 = 0) {
+        package init(attempt: Int32 = 0, client: UInt32 = 0) {
             self.attempt = attempt
-            self.connection = connection
-            self.setAt = setAt
+            self.client = client
         }
     }
 
@@ -182,16 +176,13 @@ extension StoredKeys {
                 lowWaterMark: lowWaterMark))
     }
 
-    /// Restores the state before a change, to model a write that is lost in a restart or a failover. The connection
-    /// that set the restored key does not survive that event, so it is cleared from the key's ``Origin``.
+    /// Restores the state before a change, to model a write that is lost in a restart or a failover.
     package mutating func undo(_ change: Change) {
         keys[change.resource] = change.before
         sharedHolders[change.resource] = change.sharedHolders
         queues[change.resource] = Queue()
         counters[change.resource] = change.counter
         lowWaterMark = change.lowWaterMark
-        keys[change.resource]?.origin.connection = 0
-        keys[change.resource]?.origin.setAt = Origin.never
     }
 
     /// Deletes a key.
@@ -227,7 +218,7 @@ extension StoredKeys {
         lowWaterMark = 0
     }
 
-    /// Returns a copy of this server with the same settings and injected faults, but no data.
+    /// Returns a copy of this server with the same role, script cache and injected faults, but no data.
     package func emptied() -> StoredKeys {
         var server = StoredKeys()
         server.scripts = scripts
@@ -386,8 +377,7 @@ extension StoredKeys {
     package mutating func forgetCounters(olderThan age: Int64, at reading: Int64) {
         let horizon = (reading - age) / 1_000
         lowWaterMark = max(lowWaterMark, horizon)
-        let cutoff = max(lowWaterMark, horizon)
-        for resource in counters.indices where counters[resource] > 0 && counters[resource] <= cutoff {
+        for resource in counters.indices where counters[resource] > 0 && counters[resource] <= lowWaterMark {
             forgetCounter(resource)
         }
     }

@@ -43,7 +43,7 @@ public final class InMemoryNodes: Sendable {
         /// The key prefix of the first client; nil until a client is created.
         var keyPrefix: [UInt8]?
         /// The holder labels of all clients created so far. Each key identifies its client by an index into this array,
-        /// stored in `origin.connection`. Index 0 means no client.
+        /// stored in `origin.client`. Index 0 means no client.
         var labels = [""]
         /// Incremented whenever a node handles a request or a test changes a node.
         var changes: UInt64 = 0
@@ -464,7 +464,7 @@ extension InMemoryNodes.Node {
         _ command: Command, on key: ResourceKey, at now: InMemoryNodes.Moment, client: UInt32 = 0,
         publish: (Channel.Message, [UInt8]) -> Void = { _, _ in }
     ) -> Answer {
-        let origin = StoredKeys.Origin(connection: client)
+        let origin = StoredKeys.Origin(client: client)
         let reading = now.wall + clockLead
         guard !command.key.isEmpty else { return stored.execute(command, on: -1, at: reading).answer }
         defer {
@@ -490,7 +490,7 @@ extension InMemoryNodes.Node {
 
     /// Returns the label index of the client that set the key, or zero if the key does not exist.
     func client(of key: ResourceKey) -> Int {
-        resources[key].flatMap { stored.keys[$0] }.map { Int($0.origin.connection) } ?? 0
+        resources[key].flatMap { stored.keys[$0] }.map { Int($0.origin.client) } ?? 0
     }
 
     mutating func setCounter(of key: [UInt8], to number: Int64) {

@@ -84,7 +84,7 @@ struct MemoryTests {
                 key: SimulatedNode.key(of: resource),
                 ownerID: OwnerID(using: &generator))
             command.scriptMode = .source
-            _ = node.execute(command, attempt: 0, connection: 0, at: 0)
+            _ = node.execute(command, attempt: 0, at: 0)
         }
         return node
     }

@@ -32,7 +32,7 @@ struct NodeTests {
             .verb(.acquire(milliseconds: 60_000, .fenced(proposedToken: 7))), key: SimulatedNode.key(of: 0),
             ownerID: OwnerID(using: &generator))
         command.scriptMode = .source
-        #expect(node.execute(command, attempt: 0, connection: 0, at: 0).answer == .granted)
+        #expect(node.execute(command, attempt: 0, at: 0).answer == .granted)
 
         #expect(server.command("CONFIG", "SET", "maxmemory-policy", policy.rawValue) == .status("OK"))
         #expect(server.command("CONFIG", "SET", "maxmemory", "1") == .status("OK"))

@@ -23,8 +23,7 @@ extension Cluster {
             var received = store.capabilities.received(command)
             received = misplaceInQueue(received, on: node)
             received = addOvertime(to: received, on: node)
-            (answer, effect) = nodes[node].execute(
-                received, attempt: attempt, connection: network.connections[index].serial, at: timeline.now)
+            (answer, effect) = nodes[node].execute(received, attempt: attempt, at: timeline.now)
             answer = store.capabilities.reported(answer)
         }
         publish(from: index, network: &network, timeline: &timeline)

@@ -187,7 +187,7 @@ extension Cluster {
         let answer =
             command.operation == .ask(.identity)
             ? Answer.identity(.server(deposed[node]!.serverInfo(as: node, at: timeline.now)))
-            : deposed[node]!.execute(command, attempt: attempt, connection: 0, at: timeline.now).answer
+            : deposed[node]!.execute(command, attempt: attempt, at: timeline.now).answer
         deposed[node]!.stored.forgetMessages()
         let execution = HistoryRecord.Execution(
             operation: command.operation, isGranted: answer.vote.isOurs, attempt: attempt,

@@ -110,10 +110,10 @@ extension StoredKeys.Entry {
 extension SimulatedNode {
     /// Executes a command of the library, and returns its reply and its effect.
     package mutating func execute(
-        _ command: Command, attempt: Int32, connection: UInt32, at time: Int64
+        _ command: Command, attempt: Int32, at time: Int64
     ) -> (answer: Answer, effect: StoredKeys.Effect) {
         let reading = clock.reading(at: time)
-        let origin = StoredKeys.Origin(attempt: attempt, connection: connection, setAt: time)
+        let origin = StoredKeys.Origin(attempt: attempt)
         return change(at: time) { stored in
             command.mode == .several
                 ? stored.execute(
