@@ -9,8 +9,10 @@ package struct Script: Sendable {
     package let source: String
     package let digest: String
 
-    package init(_ source: String) {
-        self.source = source
+    /// Creates a script without its comment lines, which would otherwise be sent with every `EVAL`.
+    package init(_ text: String) {
+        func isComment(_ line: Substring) -> Bool { line.drop { $0 == " " }.hasPrefix("--") }
+        source = text.split(separator: "\n").filter { !isComment($0) }.joined(separator: "\n")
         digest = sha1(of: source)
     }
 }

@@ -21,6 +21,11 @@ struct ScriptTests {
         #expect(cluster.nodes[0].command("SCRIPT", "LOAD", script.source) == .string(script.digest))
     }
 
+    @Test("Comment lines are not sent to the server")
+    func comments() {
+        #expect(Script("-- one\nlocal a = '--'\n    -- two\nreturn a").source == "local a = '--'\nreturn a")
+    }
+
     @Test("No permit is leaked if one of the keys of a semaphore is evicted", arguments: ["k", "k{k}:redlock-holders"])
     func evicted(key: String) throws {
         let cluster = try LocalCluster(nodes: 1)
