@@ -62,7 +62,7 @@ extension Script {
     /// - Returns 1 if a key was deleted, and 0 if not.
     package static let release = Script(
         """
-        -- Most locks have no waiter. Their release comes first, because each call defines the helpers again.
+        -- Fast path for a lock without waiters. It precedes the helpers, because defining them costs time on each call.
         local nobodyWaits = #KEYS == 2 and ARGV[4] == '0' and redis.pcall('ZCARD', KEYS[2]) == 0
         if nobodyWaits and redis.pcall('GET', KEYS[1]) == ARGV[1] then
             return redis.call('DEL', KEYS[1])
@@ -148,7 +148,8 @@ extension Script {
     /// Lua functions that check the owner of lock keys and extend their TTL. Requires ``keyHelpers``, and the owner ID
     /// in `ARGV[1]`.
     static let ownershipHelpers = """
-        -- For the first keys: 1 if all are ours, -1 if another lock has one, and 0 if one is missing.
+        -- Checks the first `count` keys. Returns 1 if the caller owns them all, -1 if any has another owner, and
+        -- otherwise 0: a key is missing.
         local function ownership(count)
             local state = 1
             for index = 1, count do

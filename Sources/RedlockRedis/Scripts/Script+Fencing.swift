@@ -9,7 +9,8 @@ extension Script {
     /// client sent, because Lua would round them. A lock on several resources has one token, which is higher than the
     /// counter of each resource.
     static let fencingHelpers = """
-        -- Returns an error if a counter or the proposal cannot be right. Call it before anything is changed.
+        -- Returns the highest counter, or an error if a counter or the proposed token is invalid. Call this before any
+        -- write, because an error does not undo writes.
         local function highestCounter(offset, count, proposal)
             local highest = 0
             for index = offset + 1, offset + count do
@@ -84,7 +85,7 @@ extension Script {
         local cutoff = math.min(tonumber(ARGV[1]), time[1] * 1000000 + time[2] - tonumber(ARGV[2]))
         local isDry = ARGV[3] == '1'
 
-        -- Returns nil for a missing key, and false for one that holds no number.
+        -- Returns the number stored in a key; nil if the key is missing, and false if its value is not all digits.
         local function numberAt(key)
             local text = redis.pcall('get', key)
             if not text then return nil end

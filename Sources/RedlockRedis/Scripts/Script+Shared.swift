@@ -25,7 +25,7 @@ extension Script {
         local kind = want == 'r' and '\(StoredValue.readers)' or '\(StoredValue.permitsPrefix)' .. want
         \(kindHelper)
         local value = readKey(key)
-        -- If the holders were evicted, the key keeps everybody out until it expires.
+        -- If the set of holders was evicted, the lock key blocks all requests until it expires.
         local isOurKind = isKind(value, want) and redis.call('ZCARD', holders) > 0
         local isOtherKind = value and not isOurKind
 
@@ -34,7 +34,7 @@ extension Script {
             return expiry and expiry >= now and expiry
         end
 
-        -- Returns the owner of each permit that is taken, and when the first holder expires.
+        -- Returns the owner of each taken permit, and the earliest expiry of those permits.
         local function takenPermits()
             local owners = {}
             local rows = isOurKind and want ~= 'r' and redis.call('ZRANGEBYSCORE', holders, now, '+inf', 'WITHSCORES') or {}
@@ -46,13 +46,13 @@ extension Script {
         end
 
         local function deleteHolders()
-            -- DEL blocks the server for 2 microseconds a member.
+            -- Prefer UNLINK for a large set, because DEL blocks the server for 2 microseconds per member.
             if redis.call('ZCARD', holders) <= 256 or type(redis.pcall('UNLINK', holders)) == 'table' then
                 redis.call('DEL', holders)
             end
         end
 
-        -- Lets the key last as long as the last holder.
+        -- Makes the lock key expire with the last holder, or deletes the key if no holder is left.
         local function updateKey()
             local last = tonumber(redis.call('ZRANGE', holders, -1, -1, 'WITHSCORES')[2])
             if last and last >= now then
@@ -64,7 +64,7 @@ extension Script {
             end
         end
 
-        -- Returns an error if there are too many readers.
+        -- Adds the caller to the holders. Returns an error if there are too many readers.
         local function addHolder(ttl)
             if not isOurKind then
                 deleteHolders()
@@ -105,7 +105,8 @@ extension Script {
         local owners, firstExpiry = takenPermits()
         local rooms = {r = math.huge}
 
-        -- How many more requests with this want can be granted. Permits beyond its number take none of its room.
+        -- Returns the number of free permits for a client that is configured with `wanted` permits. Only the permits 0
+        -- to `wanted` - 1 count. For readers, the result is infinite.
         local function roomFor(wanted)
             if not rooms[wanted] then
                 local free = tonumber(wanted)
@@ -119,7 +120,8 @@ extension Script {
             return rooms[wanted]
         end
 
-        -- A request passes waiters of its own kind, while there is room for itself and for each of them that can use it.
+        -- Returns the first waiter that this request must not overtake, if any. A request may overtake a limited number
+        -- of waiters of its own kind, as long as the lock still has room for them too.
         local function firstNotPassed(room)
             for index = 0, \(Limits.passedWaiters) do
                 local waiter = waiterAt(queue, index, beforeRequest)
@@ -176,7 +178,7 @@ extension Script {
 
         local expiry = expiryOf(member)
         if expiry then
-            -- The first write needs no free memory.
+            -- Begin with PEXPIRE, which works at maxmemory. Redis then allows the other writes of the script too.
             redis.call('PEXPIRE', holders, redis.call('PTTL', key) + 1000)
             redis.call('ZADD', holders, math.max(expiry, now + ttl), member)
             updateKey()

@@ -14,13 +14,15 @@ extension Script {
         local time = redis.pcall('TIME')
         local now = time[1] and time[1] * 1000 + math.floor(time[2] / 1000)
 
-        -- Errors are ignored: a user who may not use the queue still gets locks, in no order.
+        -- Runs a command on the queue, and returns false on an error. A Redis user without permission for the queue
+        -- still gets locks, but not in arrival order.
         local function onQueue(command, queue, ...)
             local reply = now and redis.pcall(command, queue, ...)
             return not (type(reply) == 'table' and reply.err) and reply
         end
 
-        -- Returns the waiter, or drops its entry if that has expired. A clock that is set back ends an entry too.
+        -- Parses a queue entry. Removes the entry and returns nil if it is malformed, has expired, or expires too far
+        -- ahead because the clock was set back.
         local function readWaiter(queue, member)
             local order, expiry, lifetime, channel, want = string.match(member, '^(%x+) (%d+) (%d+) (%x+) (%w+)')
             local left = order and expiry - now
@@ -30,7 +32,7 @@ extension Script {
             onQueue('ZREM', queue, member)
         end
 
-        -- The waiter at this index, if its order is below the bound.
+        -- Returns the waiter at this index of the queue, if its order is below `bound`.
         local function waiterAt(queue, index, bound)
             for _ = 0, \(Limits.waiters) do
                 local member = (onQueue('ZRANGEBYLEX', queue, '-', bound, 'LIMIT', index, 1) or {})[1]
@@ -55,7 +57,8 @@ extension Script {
             if request.lifetime == 0 then
                 return
             end
-            -- So dead entries behind a live head do not fill the queue.
+            -- Remove the two preceding entries if they have expired. Otherwise, dead waiters could fill the queue while
+            -- its first waiter is alive.
             for _, member in ipairs(onQueue('ZREVRANGEBYLEX', queue, beforeRequest, '-', 'LIMIT', 0, 2) or {}) do
                 readWaiter(queue, member)
             end
@@ -72,8 +75,9 @@ extension Script {
 
         \(kindHelper)
 
-        -- Notifies the head if it can have the lock now. A free key is reserved for it, so that a plain SET NX fails.
-        -- mayShare: whether the holders may have room for one more of their kind.
+        -- Notifies the first waiter when the lock becomes available to that waiter. Also reserves a free key, so that a
+        -- plain SET NX from another client fails.
+        -- mayShare: whether a held lock may have room for another reader or permit holder.
         local function serveHead(key, queue, mayShare)
             local head = waiterAt(queue, 0, '+')
             local value, reservedFor = readKey(key)
@@ -83,8 +87,9 @@ extension Script {
             local isNews = not value and reservedFor ~= head.order or mayShare and isKind(value, head.want)
             if isNews and head.order ~= request.order then
                 local reply = redis.pcall('PUBLISH', '\(Channel.prefix)' .. key .. ' ' .. head.channel, head.order)
-                -- This user cannot wake waiters, so they would keep the lock idle. They join again with their next attempt.
-                -- Shared holders leave the queue as it is, because the next of them would pass the waiters every time.
+                -- If this Redis user may not publish, delete the queue: a key that is reserved for a sleeping waiter
+                -- would stay unused. The waiters join again with their next attempt.
+                -- Readers and permit holders keep the queue, or new ones would overtake the waiters forever.
                 if type(reply) == 'table' and request.want == '\(Want.whole)' then
                     onQueue('DEL', queue)
                     return reservedFor and redis.call('DEL', key)
@@ -95,7 +100,8 @@ extension Script {
             end
         end
 
-        -- A request that goes on waiting gets its entry back with its key. A release that is late must not bring it back.
+        -- Updates the queue after a release. A request that releases a partial grant and keeps waiting rejoins the
+        -- queue, but only if this call removed the grant. A late release therefore cannot restore an old entry.
         local function afterRelease(key, queue, isDeleted)
             if isDeleted or request.lifetime == 0 then
                 join(queue)

@@ -24,18 +24,20 @@ extension Script {
             return string.sub(value, 1, \(OwnerID.digits))
         end
 
-        -- Returns the value of a lock, or else false and the order of the waiter for which the key is reserved.
+        -- Returns the value of a held lock, or false if the lock is free. If the key is reserved for a waiter, also
+        -- returns the order of that waiter.
         local function readKey(key)
             local value = redis.pcall('GET', key)
             if type(value) == 'table' then
-                -- A key of another type excludes us. Any other error ends the script.
+                -- A key that is not a string counts as a held lock. Any other error ends the script.
                 return string.find(value.err, 'WRONGTYPE') and '' or redis.call('GET', key)
             end
             local reservedFor = value and string.match(value, '^\(StoredValue.reservedPrefix)(.*)')
             return not reservedFor and value, reservedFor
         end
 
-        -- A server without free memory refuses only the first write of a script. So this comes first, and changes nothing.
+        -- Fails if the server is out of memory, by trying a SET that has no effect. Call this before any other write,
+        -- because Redis applies maxmemory only to the first write of a script.
         local function checkMemory(key)
             redis.call('SET', key, '', 'PX', 1, redis.call('PTTL', key) == -2 and 'XX' or 'NX')
         end
