@@ -10,9 +10,9 @@ bool cprocess_adopt_orphans(void) {
     return prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
 }
 
-// The tether is a pipe with O_ASYNC: when one end is closed, the kernel sends SIGKILL to the owner of the other end,
-// which is the process group. Both ends are set up, because the kernel may close them in either order when this process
-// exits.
+// Makes the kernel kill `group` when this process exits. Uses a pipe with O_ASYNC: closing one end sends a signal (here
+// SIGKILL) to the owner of the other end (here `group`). Both ends are set up, because the kernel may close them in
+// either order.
 struct cprocess_tether cprocess_tether(pid_t group) {
     struct cprocess_tether tether = {{-1, -1}};
     if (pipe2(tether.ends, O_CLOEXEC) != 0) return tether;

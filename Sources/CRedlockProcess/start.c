@@ -24,8 +24,8 @@ static void execute(char *const *arguments, char *const *environment) {
 extern char **environ;
 
 static pid_t fork_with_pipe(int ends[2]) {
-    // Serialize forks: a child that another thread forked between pipe() and fcntl() would keep the pipe open until
-    // that child exits.
+    // Allow only one fork at a time. If another thread forked between pipe() and fcntl(), its child would inherit the
+    // pipe without close-on-exec, and keep it open.
     static pthread_mutex_t forking = PTHREAD_MUTEX_INITIALIZER;
     pthread_mutex_lock(&forking);
     pid_t child = -1;

@@ -26,7 +26,8 @@ static void take(int number, siginfo_t *info, void *context) {
     if (taken != NULL && pthread_equal(pthread_self(), taker)) {
         *taken = *info;
     } else if (before[number].sa_handler == cprocess_die_of) {
-        // Another thread has unblocked the signal, and expects the previously installed handler to run.
+        // The signal reached a thread that is not waiting in cprocess_take_signal. Run the handler that this one
+        // temporarily replaced.
         cprocess_die_of(number);
     } else if (taken != NULL) {
         pthread_kill(taker, number);
@@ -40,8 +41,8 @@ static void install(int number, struct sigaction *old) {
     sigaction(number, &action, old);
 }
 
-// Whether the handler stays installed after the wait. The default action of these signals is to ignore them, so
-// restoring the default would discard a pending signal.
+// Whether this signal's handler stays installed after cprocess_take_signal returns. SIGCHLD and SIGWINCH are ignored by
+// default, so restoring their default action would discard a pending signal.
 static int keeps_handler(int number) {
     return number == SIGCHLD || number == SIGWINCH;
 }

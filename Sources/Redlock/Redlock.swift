@@ -195,8 +195,8 @@ extension Redlock {
     ///   - ttl: The time after which the lock expires if its holder dies: 10 ms (on etcd 5 s) to 24 hours. Default:
     ///     ``Configuration/ttl``, 30 s.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. With zero or a
-    ///     negative time, the call does not wait for a holder. Split votes are retried even after this time, at most
-    ///     ten times and for 5 s.
+    ///     negative time, the call does not wait for a holder. If competing clients split the votes so that none has a
+    ///     quorum, the call retries even after this time, at most ten times and for 5 s.
     ///   - reentrant: Whether the call may be nested in the body of another call for this lock. If true, `body` runs
     ///     immediately under the outer lease, which must satisfy `kind`; a minimum hold is rejected. If false, the
     ///     default, the function throws `alreadyHeld`. Other tasks wait for the lock, even if they were started in that

@@ -9,8 +9,8 @@ package struct Break: Sendable {
     /// The release commands to send to all nodes. Each command changes the key only if the owner ID matches.
     package private(set) var commands: [Command] = []
 
-    /// Finds the owner ID that begins with `digits`: first among the holders, then among keys without a quorum. Returns
-    /// nil if no node has such an owner ID.
+    /// Builds the release commands for the owner ID that begins with `digits`. Searches the lock's holders first, and
+    /// then clients whose key is on too few nodes for a quorum. Returns nil if no node has a matching owner ID.
     ///
     /// - Parameter keys: Each node's report on the key; nil for a node that did not answer.
     package init?(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], digits: String) throws(AmbiguousOwnerID) {

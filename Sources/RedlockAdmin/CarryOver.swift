@@ -3,7 +3,8 @@ package import RedlockCore
 /// Whether a key must be copied to the new nodes when the node list changes. Only long-lived keys need copying: locks
 /// with a long TTL, and keys that are kept until a minimum hold time ends.
 package enum CarryOver: Hashable, Sendable {
-    /// There is nothing to copy: no lock on this key lasts longer than the recovery period.
+    /// There is nothing to copy: no lock on this key outlasts the recovery period (the time until a new node's grants
+    /// count fully).
     case nothing
     /// A quorum of the new list already has the key, for the lock's full remaining time.
     case complete(Command)
@@ -15,6 +16,8 @@ package enum CarryOver: Hashable, Sendable {
     /// Too few nodes answered to decide whether the key must be copied.
     case unknown
 
+    /// Decides from the nodes' reports whether the key must be copied.
+    ///
     /// - Parameter keys: Each node's report on the key; nil for a node that did not answer.
     package init(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], recovery: Nanoseconds) {
         let quorum = Quorum(nodes: keys.count, lists: lists)
@@ -46,8 +49,8 @@ package enum CarryOver: Hashable, Sendable {
         self = isComplete ? .complete(command) : isConfirmed ? .needed(command) : .unconfirmed(command)
     }
 
-    /// The command that copies the key; nil if there is nothing to copy, or if that is unknown. A `complete` key has a
-    /// command too, because a node that has the key may still fail.
+    /// The command that copies the key; nil for `nothing` and `unknown`. A `complete` key is still copied to the
+    /// remaining nodes, in case a node that has the key fails later.
     package var command: Command? {
         switch self {
         case .complete(let command), .needed(let command), .unconfirmed(let command): command

@@ -28,8 +28,8 @@ package struct LockReport: Hashable, Sendable {
     package private(set) var nodes = NodeSet()
     /// The value of each holder. Shared locks and semaphores can have several holders.
     package private(set) var holders: [StoredValue] = []
-    /// The complete stored value, with all readers or permit holders, from one of ``nodes``. If these nodes disagree on
-    /// the kind of lock, the most common kind is chosen.
+    /// The key's whole value on one of ``nodes``. Unlike ``value``, it includes all readers or permit holders. If these
+    /// nodes disagree on the kind of lock, the most common kind is chosen.
     package private(set) var key: StoredValue?
     /// The maximum time that this state can last if nobody extends, releases or acquires the lock. The time is
     /// `forever` for keys without an expiry, and zero in states that are not listed here.
@@ -58,6 +58,8 @@ package struct LockReport: Hashable, Sendable {
         }
     }
 
+    /// Determines the lock's state and holders by comparing what the nodes store under its key.
+    ///
     /// - Parameters:
     ///   - keys: Each node's report on the key; nil for a node that did not answer.
     ///   - lists: See ``Quorum/init(nodes:lists:)``.
@@ -143,7 +145,7 @@ extension StoredValue {
         if case .sharedHolders(let want, _) = self { .sharedHolders(want, []) } else { self }
     }
 
-    /// The value without its label, so that all keys of one holder compare equal.
+    /// The value without its label (the client's name), so that all keys of one holder compare equal.
     fileprivate var identity: StoredValue {
         switch self {
         case .lock(let ownerID, _): .lock(ownerID, label: "")

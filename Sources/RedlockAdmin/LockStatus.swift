@@ -142,6 +142,8 @@ public struct LockStatus: Hashable, Sendable {
 // MARK: - From the nodes' replies
 
 extension LockStatus {
+    /// Builds the status from the nodes' reports on the resource's key.
+    ///
     /// - Parameters:
     ///   - keys: Each node's report on the key, or its error.
     ///   - lists: See `Quorum.init(nodes:lists:)`.
@@ -225,7 +227,8 @@ extension LockStatus.Kind {
 // MARK: - Descriptions
 
 extension LockStatus.Owner: CustomStringConvertible {
-    /// The client's name and the first digits of the owner ID, or the stored value if the owner is foreign.
+    /// The client's name and the first digits of the owner ID. If another program wrote the key, shows the stored value
+    /// instead.
     public var description: String {
         isForeign ? "another program (value: \(id.printable))" : "\(processName), owner \(id.prefix(Self.shownDigits))"
     }

@@ -3,7 +3,8 @@ package import RedlockCore
 package import RedlockIO
 package import RedlockRedis
 
-/// Reads and replaces the ``DataLossMarker`` of one node of any store, for operator commands. All calls block.
+/// Reads and replaces a node's ``DataLossMarker``, the record of its last data loss. Used by operator commands, on
+/// Redis, SQL and etcd. All calls block.
 package final class MarkerEditor {
     struct Failure: Error, CustomStringConvertible {
         let description: String

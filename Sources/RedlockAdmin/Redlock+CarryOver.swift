@@ -16,7 +16,8 @@ extension Redlock {
         return lists.isEmpty ? storing.count == nodes.count : majority.isMet(by: storing)
     }
 
-    /// Copies the minimum holds and long-lived locks of these resources to the nodes that lack them.
+    /// Copies the long-lived keys of these resources to the nodes that lack them: locks with a long TTL, and keys that
+    /// are kept until a minimum hold time ends.
     ///
     /// - Parameter resources: At most ``resourcesPerStatus`` resources.
     /// - Returns: The state of each resource before and after the copy.

@@ -4,8 +4,8 @@ internal import RedlockPlatform
 package enum LogClock {
     /// The time in UTC to the microsecond, in the format of RFC 3339: `2026-02-03T04:05:06.123456Z`.
     package static var now: String {
-        // Read `timespec` as two raw integers, to work around a compiler problem. Using the field names breaks release
-        // builds, where the compiler looks for the fields in a module that cannot be imported.
+        // Read `timespec` as two raw integers, to work around a compiler problem: `tv_sec` and `tv_nsec` do not compile
+        // in release builds, where Swift looks for them in a module that cannot be imported.
         var (seconds, nanoseconds) = unsafe withUnsafeTemporaryAllocation(of: timespec.self, capacity: 1) { time in
             unsafe clock_gettime(CLOCK_REALTIME, time.baseAddress!)
             return unsafe UnsafeRawBufferPointer(time).loadUnaligned(as: (Int, Int).self)

@@ -112,7 +112,7 @@ package struct Option: Sendable {
 }
 
 extension [Option] {
-    /// Returns copies of the options that the help lists under `heading`.
+    /// Returns copies of these options, with `heading` as their section in the help.
     package func under(_ heading: String) -> [Option] {
         map { option in
             var option = option

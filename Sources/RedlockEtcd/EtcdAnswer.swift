@@ -7,8 +7,8 @@ struct EtcdFailure: Error, Hashable, Sendable {
     /// A human-readable error message.
     var text: String
     var kind = Outage.turnedAway
-    /// The kind of error, set only if etcd rejected just this one request. Such a request changed nothing, and other
-    /// requests may still succeed.
+    /// The kind of error if etcd rejected only this request; nil if the whole connection is affected. A rejected
+    /// request changed nothing, and other requests may still succeed.
     var errorKind: NodeError.Kind?
     var isLeaseMissing = false
     /// Whether the client must authenticate again, for example because its auth token has expired or etcd no longer has

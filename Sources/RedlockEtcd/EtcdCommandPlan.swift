@@ -17,8 +17,8 @@ struct EtcdCommandPlan: Sendable {
     struct Context {
         /// The ID of the etcd lease to attach the key to. The lease was granted for the plan's TTL (``seconds``).
         var lease: Int64
-        /// The etcd revision up to which `lease` is safe for renewals. A key that changed after this revision may have
-        /// to live longer than `lease`, so a renewal must not move that key to `lease`.
+        /// A renewal may move a key to `lease` only if the key has not changed after this etcd revision. A key that
+        /// changed later may have to outlive `lease`, so the move could make the key expire too early.
         var revision: Int64
     }
 
@@ -55,8 +55,8 @@ extension EtcdCommandPlan {
             EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.marker)])
         }
         switch (command.operation, Capabilities.etcd.refusal(of: command)) {
-        // etcd cannot report its clock, so this command always fails with `refusal`. Make a round trip to etcd anyway,
-        // so that the reply proves that the node is responsive.
+        // Refuse a request for the clock, which etcd does not support. Send a dummy read first, because the client
+        // treats the reply as proof that the node is responsive.
         case (.ask(.clock), let refusal?): self.init([], request: identity) { _ in refusal }
         case (_, let refusal?): self.init(answering: refusal)
         case (.verb(let verb), nil): self.init(verb, of: command, label: label)
@@ -77,9 +77,9 @@ extension EtcdCommandPlan {
             let request = EtcdRequest.transaction(
                 if: [isExpected], success: [EtcdRequest.put(storeKey, value: [UInt8](text.utf8))])
             self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
-            // A command that writes the same marker again is a test of whether the node accepts writes. This test must
-            // fail if etcd's database is full, but a full etcd still accepts writes in a nested transaction. So also
-            // request an etcd lease, which a full etcd rejects.
+            // Request an etcd lease, so that this command fails if etcd's database is full. Clients rewrite the
+            // unchanged data-loss marker to test whether a node accepts writes. A full etcd would pass that test,
+            // because it still accepts writes in a nested transaction. But it refuses to grant leases.
             if text == old { seconds = Capabilities.etcd.shortestTTL.secondsRoundedUp }
         case (.ask(.clock), nil):
             preconditionFailure("etcd has no wall clock")
@@ -142,8 +142,8 @@ extension EtcdCommandPlan {
 
     private static func seconds(_ milliseconds: Int64) -> Int64 { (milliseconds + 999) / 1_000 }
 
-    /// Returns the conditions that test whether a lock has this owner ID. They match a prefix, because a lock's value
-    /// is the owner ID, a space and a label.
+    /// Returns the conditions that test whether a lock has this owner ID. A lock's value is `OWNER LABEL`, and etcd has
+    /// no prefix test. So the conditions check that the value sorts between `OWNER` and `OWNER!`.
     private static func isHeld(_ storeKey: [UInt8], by ownerID: OwnerID) -> [JSON] {
         let value = [UInt8](ownerID.description.utf8)
         return [
@@ -252,20 +252,20 @@ extension EtcdCommandPlan {
         return [UInt8]((String(repeating: "0", count: digits - text.utf8.count) + text).utf8)
     }
 
-    /// Parses a token in the format of ``text(of:)``. Returns nil for any other format, because etcd's bytewise
-    /// comparison would not match numeric order.
+    /// Parses a zero-padded fencing token (see ``text(of:)``); nil for any other format. The padding is required
+    /// because etcd compares values as text, where "9" is greater than "10".
     static func token(of text: [UInt8]) -> Int64? {
         Int64(String(decoding: text, as: UTF8.self)).flatMap { Self.text(of: $0) == text ? $0 : nil }
     }
 
     /// Returns a transaction that stores the token if it is higher than the key's fencing counter. If the key has no
-    /// counter, the token is compared with the low-water mark.
+    /// counter, the token is compared with the low-water mark, which stands in for all deleted counters.
     private static func raise(_ key: [UInt8], to token: Int64) -> JSON {
         let storeKey = EtcdKeys.counter(key)
         let put = EtcdRequest.put(storeKey, value: text(of: token))
         /// Writes the token if it is higher than the value of the key `bound`. If that key does not exist, runs
-        /// `missing` instead. This needs a separate test, because etcd evaluates every value comparison with a missing
-        /// key as false.
+        /// `missing` instead. Existence is tested separately, because in etcd any comparison with a missing key's value
+        /// is false.
         func write(ifAbove bound: [UInt8], orMissing missing: JSON) -> JSON {
             let isLower = EtcdRequest.value(of: bound, is: .less, value: text(of: token))
             return EtcdRequest.nested(
@@ -295,8 +295,8 @@ extension EtcdCommandPlan {
 extension EtcdCommandPlan {
     private init(writing value: VersionedValue, to key: [UInt8], seconds: Int64?) {
         let storeKey = EtcdKeys.value(key)
-        // Test whether the stored version is the same or higher. `.greater` also matches the same version, because a
-        // stored value has more bytes after the version's digits.
+        // Test whether the stored version is the same or higher. A stored value is the version followed by more text,
+        // so it compares as `.greater` even if the versions are equal.
         let isUpToDate = EtcdRequest.value(of: storeKey, is: .greater, value: [UInt8](value.paddedVersion.utf8))
         self.init(key, seconds: seconds) { context in
             let put = EtcdRequest.put(storeKey, value: [UInt8](value.stored.utf8), lease: context.lease)

@@ -18,8 +18,8 @@ package enum EtcdCounters {
     /// The number of counters per request. The number must not exceed etcd's limit on operations in a transaction.
     private static let page = EtcdQueue.commandsPerTransaction
 
-    /// Raises the low-water mark to the cutoff, and deletes the counters up to that value. A counter that is raised
-    /// concurrently is kept.
+    /// Deletes the fencing counters up to `cutoff`. First raises the low-water mark, which stands in for deleted
+    /// counters, so that fencing tokens never decrease. A counter that is raised concurrently is kept.
     ///
     /// - Parameters:
     ///   - cutoff: The highest counter to delete, as microseconds since 1970.

@@ -4,7 +4,7 @@ internal import RedlockCore
 enum EtcdKeys {
     static let prefix = "redlock/"
 
-    /// The key of the ``DataLossMarker``.
+    /// The key of the ``DataLossMarker``, in which clients record the cluster's last loss of data.
     static let marker = [UInt8]((prefix + "identity").utf8)
     static let locks = [UInt8]((prefix + "lock/").utf8)
 
@@ -12,8 +12,8 @@ enum EtcdKeys {
     /// etcd lease.
     static func lock(_ key: [UInt8]) -> [UInt8] { locks + key }
 
-    /// Returns the key that protects an etcd lease from other users. The key has an empty value. Once the key is
-    /// attached to the lease, only users with permission for the key can revoke the lease.
+    /// Returns the name of a dummy key that protects an etcd lease from being revoked by other etcd users. Any user may
+    /// revoke a lease without keys. Once this key is attached, revoking requires permission for the key.
     static func anchor(of lease: Int64) -> [UInt8] { [UInt8]("\(prefix)lease/\(lease)".utf8) }
 
     /// Returns the etcd key that stores a ``VersionedValue``.

@@ -3,8 +3,8 @@
 /// Keys with the same TTL share an etcd lease, so most commands need no separate request to grant a lease. A lease is
 /// shared for ``sharing`` seconds, and later commands get a new lease.
 enum EtcdLease {
-    /// The period during which keys are attached to the same etcd lease, in seconds. The lease's TTL exceeds the keys'
-    /// TTL by this amount.
+    /// How long a new etcd lease is reused for further keys, in seconds. The lease's TTL is increased by this amount,
+    /// so that even the last of those keys gets its full TTL.
     static let sharing: Int64 = 1
     /// The number of random low bits in an etcd lease ID. The higher bits hold the TTL.
     private static let randomBits = 40

@@ -22,8 +22,8 @@ struct EtcdLeases {
 
     /// Returns the etcd lease for a command that was queued at `time`; nil if no granted lease is recent enough.
     ///
-    /// The lease must be recent at `time`, not now. That is safe, because a key's TTL counts from when the command was
-    /// queued. It also lets the command use its lease even if etcd was slow to grant the lease.
+    /// The lease's age is measured at `time`, not now, so a command can use a lease that etcd was slow to grant. That
+    /// is safe, because a key's TTL counts from when the command was queued.
     func context(for seconds: Int64, givenAt time: Int64) -> EtcdCommandPlan.Context? {
         granted[seconds].flatMap { time < $0.end ? $0.context : nil }
     }
@@ -42,17 +42,18 @@ struct EtcdLeases {
         if let lease = asked.removeValue(forKey: seconds), isGranted { granted[seconds] = lease }
     }
 
-    /// Records the cluster's latest revision, and copies it to the etcd leases that are still in their sharing period
-    /// (see ``EtcdLease/sharing``).
+    /// Records the cluster's latest revision, and copies it to the etcd leases that new commands may still use (see
+    /// ``EtcdLease/sharing``).
     ///
-    /// Older leases keep their old revision, because they may expire too early for a recently written key. The old
-    /// revision stops a renewal from moving such a key to them (see ``EtcdCommandPlan/Context/revision``).
+    /// A renewal moves a key to a lease only if the key has not changed after that lease's revision. Older leases keep
+    /// their old revision, because they may expire too early for a recently written key (see
+    /// ``EtcdCommandPlan/Context/revision``).
     mutating func observe(revision: Int64, at now: Int64) {
         self.revision = max(self.revision, revision)
         for (seconds, lease) in granted where now < lease.end { granted[seconds]?.context.revision = self.revision }
         for (seconds, lease) in asked where now < lease.end { asked[seconds]?.context.revision = self.revision }
     }
 
-    /// Discards the etcd leases whose sharing period has ended by `time`.
+    /// Discards the etcd leases that are too old for a command queued at `time` or later.
     mutating func forget(endingBy time: Int64) { granted = granted.filter { time < $0.value.end } }
 }

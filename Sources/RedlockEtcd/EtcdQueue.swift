@@ -17,8 +17,8 @@ struct EtcdQueue {
     /// The maximum number of etcd lease grants in flight. The same limit applies to TTL lookups. Each such request
     /// needs its own TCP connection.
     static let requestsAtOnce = 8
-    /// The maximum number of transactions for one command. A renewal can need many: if several processes share a lock
-    /// through a lease ticket and renew it at the same time, only one succeeds, and the others retry.
+    /// The maximum number of transactions for one command. A renewal can need many retries: if several processes share
+    /// one lock (through a `LeaseTicket`) and renew it at once, only one succeeds each time.
     static let tries = 100
 
     enum Request {
@@ -42,8 +42,8 @@ struct EtcdQueue {
         var readyAt: Int64
         var state = State.unsent
         var tries = 0
-        /// Whether the command needs an extra step, and therefore has a deadline. The extra step is a TTL lookup, a
-        /// second transaction that needs an etcd lease, or a wait until an etcd lease can be requested.
+        /// Whether the command is held up by an extra step. Only such commands time out in this queue. The step is a
+        /// TTL lookup, a retry that needs an etcd lease, or a wait because too many lease grants are in flight.
         var isDelayed = false
 
         var isUnsent: Bool { if case .unsent = state { true } else { false } }
@@ -51,7 +51,7 @@ struct EtcdQueue {
         var question: Int64? { if case .asking(let lease, _) = state { lease } else { nil } }
     }
 
-    /// The timeout of a vote; nil for no limit.
+    /// How long the client waits for a command's reply, in nanoseconds; nil for no limit.
     private let voteTime: Int64?
     private var entries: [Entry] = []
     /// The number of commands already removed from ``entries``, which is also the sequence number of the first entry.
@@ -247,8 +247,8 @@ extension EtcdQueue {
         entries[index].tries += 1
         entries[index].state = .unsent
         entries[index].readyAt = now
-        // Set a deadline for the retry only if the command needs an etcd lease. A plain release needs none, so it is
-        // always sent, even if it is very late.
+        // Let the retry time out only if the command needs an etcd lease. A release that deletes the key needs no
+        // lease, so it is retried even if it is very late.
         entries[index].isDelayed = entries[index].plan.seconds != nil
         if entries[index].tries == Self.tries { fail(index, reason: reason) }
     }

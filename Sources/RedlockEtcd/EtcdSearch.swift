@@ -29,6 +29,8 @@ final class EtcdSearch {
     private var winner: Finding?
     private var handler: ((Result<Finding, EtcdFailure>) -> Void)?
 
+    /// Creates a search among the cluster members in `address`. Call ``begin(_:)`` to start it.
+    ///
     /// - Parameter resolvers: One resolver for each member that `address` lists.
     init(_ client: HTTPClient, for address: NodeAddress, resolvers: [Resolver]) {
         self.client = client

@@ -20,6 +20,8 @@ final class EtcdSession {
     /// Returns the request timeout; nil for no limit.
     var timeLimit: () -> Nanoseconds? = { nil }
 
+    /// Creates a session for one cluster member. No connection is opened until the first request.
+    ///
     /// - Parameter numericHost: The IP address to connect to; nil to let libcurl resolve the host name.
     init(_ client: HTTPClient, to address: NodeAddress, member: NodeAddress.Endpoint, at numericHost: String? = nil) {
         self.client = client

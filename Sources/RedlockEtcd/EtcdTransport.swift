@@ -24,10 +24,12 @@ package final class EtcdTransport: Transport {
     /// Whether commands or subscriptions were queued since the last ``flush()``.
     private var isUnflushed = false
 
+    /// Creates the transport without opening any connections.
+    ///
     /// - Parameters:
     ///   - addresses: The addresses of all nodes. Only the etcd nodes are used.
-    ///   - nodeTimeout: The timeout of a vote. After a timeout, the transport closes the connection if it can switch to
-    ///     another cluster member. Pass nil to stay with the same member.
+    ///   - nodeTimeout: The time allowed per round trip of a command. After a timeout, the transport closes the
+    ///     connection if it can switch to another cluster member. Pass nil to stay with the same member.
     ///   - isReadOnlyClient: Whether the client acquires no locks, as with `redlock doctor`. If true, each handshake
     ///     sends extra requests to collect warnings about the cluster.
     package init(
@@ -67,7 +69,8 @@ package final class EtcdTransport: Transport {
 
     package func select(_ node: Int, id: ConnectionID) { nodes[node].connections.select(id) }
 
-    /// Ignores `discardUnsent`: a shutdown has already waited for the releases, so nothing is left to send.
+    /// Closes a connection, and always discards unsent data, regardless of `discardUnsent`. A client that shuts down
+    /// has already waited for its releases, so nothing is left to send.
     package func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
         guard let connection = nodes[node].connections.remove(id) else { return }
         connection.close()

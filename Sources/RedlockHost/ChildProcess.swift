@@ -44,7 +44,7 @@ package final class ChildProcess: Sendable {
         /// The child's initial signal state. If nil, the child blocks no signals, and ignores those that this process
         /// ignores.
         package var signals: SignalState?
-        /// The signal that the child receives when the *thread* that started it exits for any reason; nil for none. The
+        /// The parent-death signal, which the child receives when the *thread* that started it exits; nil for none. The
         /// signal is not sent to the child's own children, or to a child that has changed its user ID.
         package var deathSignal: Int32?
 
@@ -201,7 +201,7 @@ private struct CStrings {
     let pointers: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>
     private let count: Int
 
-    /// - Parameter words: The strings, as bytes. A string that contains a zero byte is truncated there.
+    /// Copies the byte strings into C strings. A string that contains a zero byte is truncated there.
     init(_ words: [[UInt8]]) {
         unsafe count = words.count
         unsafe pointers = .allocate(capacity: count + 1)

@@ -11,7 +11,7 @@ package final class BlockingTransport: @unchecked Sendable {
     private let transport: any Transport
     private let events = Monitor<[ConnectionEvent]>([])
 
-    /// Starts connecting to node 0.
+    /// Starts the event loop, and begins connecting to the transport's first node.
     ///
     /// - Parameter isListener: Whether to open a subscription connection, and report its events instead of those of the
     ///   command connection.

@@ -14,7 +14,7 @@ package final class CredentialRefresher: Transport {
         case closure(@Sendable () async throws -> Secret)
     }
 
-    /// The time between periodic fetches for one node, which is also the time limit of a fetch.
+    /// The interval at which each node's credentials are fetched again. A fetch that takes this long is abandoned.
     package static let interval = Nanoseconds.seconds(60)
 
     /// The time to wait for a fetch of credentials. After this time, the next connection attempt starts another fetch
@@ -23,8 +23,8 @@ package final class CredentialRefresher: Transport {
 
     private struct Node {
         let source: Source?
-        /// The number of the current group of parallel fetches. A group ends when one fetch succeeds, all have failed,
-        /// or the interval has passed.
+        /// Identifies the current round of parallel fetches, so that late results of earlier rounds are ignored. A
+        /// round ends when one fetch succeeds, all have failed, or the refresh interval has passed.
         var round = 0
         var tasks: [Task<Void, Never>] = []
         var failures = 0
@@ -40,7 +40,7 @@ package final class CredentialRefresher: Transport {
         var isFailing = false
         /// Reads the password file on another thread.
         let reader: BlockingWork<Outcome>
-        /// The latest dial, if it is still waiting for credentials.
+        /// The latest connection attempt, if it is still waiting for credentials.
         var waiting: (id: ConnectionID, handler: (ConnectionEvent) -> Void)?
 
         func isDue(at now: Int64) -> Bool { (due ?? .max) <= now }
@@ -61,6 +61,8 @@ package final class CredentialRefresher: Transport {
     /// go unnoticed until the credentials expire.
     package var onFailure: ((_ node: Int, _ reason: String) -> Void)?
 
+    /// Wraps `base`, and supplies it with credentials from `sources`.
+    ///
     /// - Parameter sources: The source of credentials for each node; nil for a node whose credentials never change.
     package init(
         _ base: any Transport, sources: [Source?], loop: EventLoop,
@@ -80,9 +82,9 @@ package final class CredentialRefresher: Transport {
             nodes[node].waiting = (id, handler)
             if nodes[node].fetchDeadline != nil { handler(.handshakeError("waiting for credentials")) }
         }
-        // Fetch credentials for a first connection or a reconnect, but not while another connection is in use. In that
-        // case the new connection is only a primary check. Primary checks are frequent, so they fetch credentials only
-        // after access is denied.
+        // Fetch credentials only for a first connection or a reconnect. If a connection is already in use, the new one
+        // just checks which server is the primary. These checks are frequent, so they fetch credentials only after
+        // access is denied.
         if nodes[node].selected == nil { refreshCredentials(of: node) }
     }
 

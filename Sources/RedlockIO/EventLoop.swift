@@ -35,8 +35,8 @@ internal import RedlockPlatform
     private let poller: Poller
     /// Whether a wake-up is already pending, in which case ``wakeNow()`` skips the system call.
     private let isWoken = Locked(false)
-    /// The actions that wait to run on the loop. Nil once the loop has stopped, because an action that never runs could
-    /// retain the loop forever.
+    /// The actions that are queued to run on the loop. Nil once the loop has stopped, so that new actions are dropped:
+    /// they would never run, and could retain the loop forever.
     private let actions = Locked<[@Sendable () -> Void]?>([])
 
     // All properties below are used on the loop's thread only.
@@ -49,8 +49,8 @@ internal import RedlockPlatform
     /// The time at which the timer expires; nil if the timer is not set or has already expired.
     private var timerDeadline: Int64?
     private var delayedActions: [(time: Int64, action: () -> Void)] = []
-    /// The time up to which socket input has been handled, in nanoseconds of the time source. Updated before each call
-    /// of `onTimer`.
+    /// Socket input that arrived before this time has been handled. In nanoseconds of ``time``; updated before each
+    /// call of `onTimer`.
     package private(set) var servedAt: Int64 = 0
     private var onIteration: () -> Void = {}
     private var onTimer: () -> Void = {}

@@ -11,6 +11,8 @@ package final class ForeignSocket {
     private var watch: EventLoop.WatchID?
     private var interest: EventLoop.Interest
 
+    /// Duplicates the library's descriptor, and starts watching the duplicate.
+    ///
     /// - Parameter handler: Called when the socket is readable, has failed, or is writable while `interest` includes
     ///   writing.
     package init(

@@ -9,6 +9,8 @@ package final class MixedTransport: Transport {
         let transport: any Transport
         let nodes: NodeSet
 
+        /// Pairs a store's transport with the nodes that it serves.
+        ///
         /// - Parameters:
         ///   - transport: The store's transport. It is called only for `nodes`, and each node keeps its index in the
         ///     full configuration.
@@ -25,6 +27,8 @@ package final class MixedTransport: Transport {
     /// Whether a command or subscription has been buffered since the last ``flush()``.
     private var isUnflushed = false
 
+    /// Combines the transports of several stores into one.
+    ///
     /// - Parameter parts: The transports of all stores. Every node, numbered from 0, must be in exactly one part.
     package init(_ parts: [Part]) {
         self.parts = parts

@@ -16,8 +16,8 @@ extension NodeAddress {
 
     /// Returns the address of one server of this node.
     ///
-    /// Servers are often announced by IP address, but certificates are issued for host names. So the certificate of
-    /// such a server is verified against the host name that the server announces, or else against the host name in the
+    /// Sentinels and clusters often announce a server by IP address, but certificates are issued for host names. So if
+    /// `other` is an IP address, its certificate is verified against `hostName`, or else against the host name in the
     /// URL.
     package func server(_ other: Endpoint, hostName: String? = nil) -> NodeAddress {
         var server = self

@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// The task that runs a schedule, tracked so that a manual test clock can wait for it.
+/// The Swift task that runs a job's schedule, tracked so that a manual test clock can wait for it.
 ///
 /// A clock that jumps ahead by three days at once would make a daily schedule skip two runs. The rule: *the clock
 /// stands still while the task runs, and advances only while the task waits for the lock client.* There is one

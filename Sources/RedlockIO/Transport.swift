@@ -6,7 +6,7 @@ package enum ConnectionEvent {
     indirect case connected(Handshake)
     /// The first error reply during the handshake. The connection may still open.
     case handshakeError(String)
-    /// All answers that were received together, in order. They belong to the oldest pending commands.
+    /// A batch of answers, in the order of their commands. The first answer belongs to the oldest pending command.
     case answers([Answer])
     /// Messages received on a subscription connection.
     case pushes([Push])
@@ -14,8 +14,8 @@ package enum ConnectionEvent {
     case closed(reason: String, kind: Outage)
 }
 
-/// Manages the connections to all nodes. This protocol separates the driver, which is independent of the store, from
-/// the code for Redis, SQL or etcd.
+/// Manages the connections to all nodes. This protocol separates the store-independent part of the client (the driver)
+/// from the code for Redis, SQL or etcd.
 ///
 /// A connection answers commands in the order in which they were sent. It starts with a handshake and ends with one
 /// final event. Encoding, TLS, SQL statements and batching are hidden in the implementation. Each node has a command

@@ -1,4 +1,4 @@
-// The parser reads a complete document at once, and rejects anything that is not JSON.
+// The parser reads a complete document at once. Numbers must be 64-bit integers.
 
 extension JSON {
     /// Parses a complete document.

@@ -2,7 +2,7 @@ internal import RedlockPlatform
 
 /// A JSON value whose objects preserve the order of their keys.
 ///
-/// Does not use Foundation, because schedules and reports must be byte for byte the same on every run.
+/// Does not use Foundation, because the output must be byte for byte the same on every run.
 package indirect enum JSON: Hashable, Sendable {
     case null
     case bool(Bool)

@@ -23,7 +23,8 @@ package struct DueTimes: Hashable, Sendable {
 
     /// Whether a job that starts now is an early run for ``next``, rather than a late run for ``last``.
     ///
-    /// After an early run, no machine runs the job again at ``next``. So a start counts as early only if a slightly
-    /// slow clock can explain it: ``next`` must be at most ``clockSkew`` away, and at most a tenth of the period.
+    /// A start counts as early only if ``next`` is close enough for a slightly slow clock to explain it: within
+    /// ``clockSkew``, and within a tenth of the period. The limit is tight, because an early run replaces the run at
+    /// ``next`` on all machines.
     package func startsEarly(at now: Int64) -> Bool { next - now <= min(Self.clockSkew, (next - last) / 10) }
 }

@@ -9,8 +9,11 @@ package import RedlockCore
 ///
 /// Record versions keep a delayed write from overwriting the next holder's record. A holder reads version n from a
 /// quorum while its lease is valid, and writes the start as n + 2. It writes the outcome as n + 3, but only after a
-/// quorum has stored the start. So a delayed write is at most 2 above the version that the next holder reads. That
-/// holder also adds 2, so the delayed write never has a higher version than that holder's first write.
+/// quorum has stored the start.
+///
+/// If the start (n + 2) is delayed, the next holder reads at least n, and writes at least n + 2. If the outcome (n + 3)
+/// is delayed, the next holder reads at least n + 2, and writes at least n + 4. A node accepts only a higher version,
+/// so neither delayed write can overwrite the next holder's record.
 ///
 /// The machine does no I/O. The client carries out each ``Action``, and stops if the lease ends before the work begins.
 package struct JobMachine: Sendable {

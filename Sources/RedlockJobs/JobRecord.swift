@@ -7,8 +7,8 @@ package struct JobRecord: Hashable, Sendable {
     package var lastFailure: RunAttempt?
     /// The due time of the first run in the most recent series of skipped runs.
     package var lastSkipped: Int64?
-    /// The due time of the first scheduled run that has not succeeded, failed or been skipped, in milliseconds
-    /// since 1970. Nil for a job that has had no schedule yet.
+    /// The due time of the first scheduled run that is still pending, in milliseconds since 1970. A run is pending
+    /// until it succeeds, fails or is skipped. Nil if the job has never had a schedule.
     package var pendingFrom: Int64?
 
     package init() {}

@@ -22,8 +22,8 @@ package struct RunRequest: Sendable {
     package var isRerun = false
     /// The maximum time between the due time and the start of the first attempt; nil for no limit.
     package var startingDeadline: Int64?
-    /// When this process began to follow the schedule; nil if the process was started for this one run, for example by
-    /// cron.
+    /// The time at which this process started scheduling the job; nil if the process was started for this one run, for
+    /// example by cron.
     package var scheduledSince: Int64?
 
     /// Creates a request for a run.
@@ -81,8 +81,8 @@ package struct RunRequest: Sendable {
 
     private func decideFirstAttempt(in record: JobRecord, at now: Int64) -> Decision {
         guard let due = run.times?.last else { return .begin(attempt: 1) }
-        // If the run was due before this process began to follow the schedule, perform it only if the job's record
-        // shows that it was missed.
+        // Catch up on a run that was due before this process started scheduling the job, but only if the job's record
+        // shows the run as pending. So a newly deployed job waits for its next due time.
         let wasMissed = record.pendingFrom.map { $0 <= due } ?? false
         if let scheduledSince, due < scheduledSince, !wasMissed { return .decline(.notPending) }
         if let startingDeadline, now > due + startingDeadline { return .decline(.tooLate) }
@@ -98,8 +98,8 @@ package struct RunRequest: Sendable {
         // that attempt's lock to expire has already delayed the retry.
         guard let end = failure.endedAt else { return 0 }
         let delay = delay(after: failure)
-        // Skip the backoff if the failed attempt's end time is at least `delay` in the future, which means that a clock
-        // is wrong.
+        // Skip the backoff if the failed attempt seems to end `delay` or more in the future. Our clock or the previous
+        // holder's clock must be wrong, so the end time cannot be trusted.
         guard end - now < delay else { return 0 }
         return min(end + delay, run.times?.next ?? .max) - now
     }

@@ -63,7 +63,7 @@ package struct StoredKeys: Sendable {
         case set(over: Entry?)
         case raised(Entry)
         case deleted(Entry)
-        /// A release deleted the entry of a holder.
+        /// A release removed one reader or one holder of a semaphore permit.
         case freed
         /// A release kept the key, because the lock's minimum hold time is not over yet.
         case left
@@ -100,7 +100,7 @@ package struct StoredKeys: Sendable {
     package var marker: String?
     package var values = StoredValues()
     var scripts: Set<Script> = []
-    /// The scripts that the server has lost, although the clients' transports assume that they are still loaded.
+    /// The scripts that `SCRIPT FLUSH` has removed from the server. Clients still assume that these are cached.
     private var flushedScripts: Set<Script> = []
     /// Whether the server runs commands as scripts that must be loaded first. Only Redis does.
     package var hasScripts = true

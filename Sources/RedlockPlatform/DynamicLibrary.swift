@@ -5,6 +5,8 @@ package struct DynamicLibrary<Functions>: @unchecked Sendable {
     /// The error message if the library could not be loaded; otherwise nil.
     package let failure: String?
 
+    /// Loads the library by calling `load`, which fills in the function table or returns an error message.
+    ///
     /// - Parameter package: The system package that the error message tells the user to install.
     package init(_ empty: Functions, package: String, load: (inout Functions) -> UnsafePointer<CChar>?) {
         var functions = empty

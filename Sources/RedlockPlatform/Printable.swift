@@ -31,7 +31,7 @@ extension StringProtocol {
     }
 
     /// The text for use in an error message: on one line, and with anything that may be a credential replaced by `…`.
-    /// Any argument may be a URL with a password.
+    /// Use it to quote user input, because any argument could be a URL with a password.
     package var withoutCredentials: String {
         // Credentials can appear after `://` or `=`, or before an `@`.
         let bytes = Array(utf8)

@@ -1,5 +1,5 @@
-/// The settings that the command and the library share. Each is read from the environment, or else from a configuration
-/// file with `NAME=value` lines.
+/// The settings that the `redlock` command and the library share. Each is read from the environment, or else from a
+/// configuration file with `NAME=value` lines.
 ///
 /// systemd (`EnvironmentFile`) and Docker (`--env-file`) read the same format.
 package struct Variables {
@@ -15,6 +15,8 @@ package struct Variables {
     private var file: [String: [UInt8]] = [:]
     private var isFilePublic = false
 
+    /// Reads the configuration file, and checks its syntax and variable names.
+    ///
     /// - Parameters:
     ///   - path: The configuration file, if an option specifies one. A specified file must exist; the default file is
     ///     optional.

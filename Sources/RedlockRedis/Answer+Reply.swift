@@ -69,6 +69,8 @@ extension Answer {
         return .clock(microseconds: Int64(seconds) * 1_000_000 + microseconds)
     }
 
+    /// Builds the report on one lock key: its holders, TTL, fencing counter and waiters.
+    ///
     /// - Parameter replies: The replies to `GET`, `PTTL`, `GET` of the fencing counter, and ``Script/report``. Errors
     ///   in the last two are ignored.
     private static func key(of replies: [Reply]) -> Answer {

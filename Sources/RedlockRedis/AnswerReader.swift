@@ -21,10 +21,11 @@ struct AnswerReader {
     /// The commands that have been sent. Entries before the index ``oldest`` are already answered.
     private var expected: [Expectation] = []
     private var oldest = 0
-    /// The replies received so far for the oldest command, if that command is a question with several replies.
+    /// The replies received so far for the oldest pending command. A ``Question`` can consist of several Redis
+    /// commands, such as `GET` and `PTTL`, and is answered once all their replies have arrived.
     private var gathered: [Reply] = []
-    /// The number of commands that must still be answered before one reply is discarded (see ``skipNextExpected()``).
-    /// Negative if no reply is to be discarded.
+    /// The number of pending commands ahead of a repeated `AUTH`, whose reply must be discarded (see
+    /// ``skipNextExpected()``). Negative if no such `AUTH` is pending.
     private var answersBeforeSkip = -1
     /// Whether the server accepts batches; false once a ``BatchScript`` has failed. A proxy may reject a script whose
     /// keys are on different backend servers.
@@ -94,9 +95,9 @@ struct AnswerReader {
             gathered.append(reply)
             guard gathered.count == question.replies else { return }
             let answer = Answer(gathered, to: question)
-            // A probe (`identity`) also reads the data-loss marker, so pass that reply to the ``MarkerCheck``. If the
-            // marker has changed, the check closes the connection only if it is holding answers back. Later answers
-            // need no such protection, because the engine first sees the changed marker in the probe's answer.
+            // The periodic server check (`identity`) also reads the data-loss marker, so pass that reply to the
+            // ``MarkerCheck``. A changed marker closes the connection only if earlier answers are still held back.
+            // Later answers are safe to deliver, because the engine first learns of the change from this answer.
             if case .identity = answer {
                 try markerCheck?.compare(gathered[ServerInfoReader.markerReply], passingTo: &answers)
             }

@@ -12,8 +12,9 @@ package struct BatchScript {
         /// The new TTL for a batch of extend commands; nil for a batch of releases.
         let milliseconds: Int64?
 
-        /// Returns nil if the command cannot be batched. For example, a command that includes its script's source is
-        /// never batched, because it may be the retry of a command that failed in a batch.
+        /// Determines which kind of batch a command can join; nil if the command must be sent alone. For example, a
+        /// command that is sent with `EVAL` instead of `EVALSHA` is never batched, because it may be a retry after a
+        /// failed batch.
         package init?(_ command: borrowing Command) {
             guard case .digest = command.scriptMode, case .exclusive = command.mode else { return nil }
             switch command.verb {

@@ -170,9 +170,9 @@ extension BlockingConnection {
         do throws(Failure) {
             while replies.count < count { replies.append(try nextReply()) }
         } catch {
-            // If the write failed too, choose the more useful error. Normally that is the write error (`problem`),
-            // because the read error is only "connection closed". But throw the read error if the server sent a TLS
-            // alert or a reply, because that is how a server explains a rejection.
+            // If the write failed too, prefer the write error (`problem`), because the read error usually says only
+            // "connection closed". Keep the read error if it is a TLS error, which may explain a rejection, or if some
+            // replies have already arrived.
             if case .tls = error { throw error }
             throw replies.isEmpty ? problem ?? error : error
         }

@@ -2,8 +2,8 @@ package import RedlockCore
 
 /// Translates the engine's commands into Redis commands, and encodes them in RESP.
 package struct CommandFormatter {
-    /// The text of `WaitQueue.Order.last`, cached because nearly every release sends it, and creating the string would
-    /// allocate each time.
+    /// The queue sort key of a request that is not in the wait queue, as text. Nearly every release sends this string,
+    /// so it is cached to avoid an allocation.
     private static let lastOrder = WaitQueue.Order.last.description
 
     /// The encoded arguments of the command that is being built. `count` is the number of arguments.
@@ -16,6 +16,8 @@ package struct CommandFormatter {
     private let label: [UInt8]
     private let keys: KeySpace
 
+    /// Creates a formatter for one client's commands.
+    ///
     /// - Parameters:
     ///   - label: Identifies the holder of a lock to operators. Printable ASCII, at most ``Limits/labelBytes``; empty
     ///     for no label.
@@ -169,7 +171,8 @@ package struct CommandFormatter {
         return commands.map { format($0) }
     }
 
-    /// Returns the Redis commands that implement ``Question/key``.
+    /// Returns the Redis commands that inspect a lock: they read its value, TTL, fencing counter, shared holders and
+    /// waiters.
     private static func questions(about key: [UInt8]) -> [[[UInt8]]] {
         [
             ["GET"].words + [key], ["PTTL"].words + [key], ["GET"].words + [Command.counterKey(of: key)],

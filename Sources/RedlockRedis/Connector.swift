@@ -22,8 +22,8 @@ final class Connectors {
     private static let maximumIdle = 32
 
     let loop: EventLoop
-    /// Whether a connection to this node has ever completed its handshake. If so, a later outage is not caused by a
-    /// wrong URL.
+    /// Whether a connection to this node has ever completed its handshake. If so, error messages no longer suggest that
+    /// the server may expect TLS (`rediss://`) or may be twemproxy.
     var hasWorked = false
     private var idle: [Connector] = []
 

@@ -2,10 +2,10 @@ internal import RedlockCore
 
 /// Discards grants that a server issued just after `FLUSHALL`.
 ///
-/// `FLUSHALL` does not close connections, and the next probe may be a second away. The rule: *every socket write that
-/// contains lock commands ends with a read of the data-loss marker, and the answers to those commands are delivered
-/// only if the marker has not changed.* Otherwise the connection is closed, and the next handshake reveals the data
-/// loss. The read needs no extra round trip, and is shared by all commands in the write.
+/// `FLUSHALL` does not close connections, and the next periodic check of the server may be a second away. The rule:
+/// *every socket write that contains lock commands ends with a read of the data-loss marker, and the answers to those
+/// commands are delivered only if the marker has not changed.* Otherwise the connection is closed, and the next
+/// handshake reveals the data loss. The read needs no extra round trip, and is shared by all commands in the write.
 struct MarkerCheck {
     /// The reply to the last read of the data-loss marker.
     private var marker: Reply

@@ -108,8 +108,8 @@ final class RedisNodeConnection {
         serverConnection.open()
     }
 
-    /// Corrects the handshake's server info if the Sentinels or the cluster list more replicas than currently follow
-    /// the server. One of the extra replicas could be promoted without this server noticing.
+    /// Adjusts the server info for replicas that the Sentinels or the cluster list, but that are not following this
+    /// primary. Such a replica could be promoted without this primary noticing.
     private func addingKnownReplicas(to handshake: Handshake) -> Handshake {
         guard case .server(var serverInfo) = handshake, let servers, let shown = serverInfo.replicas,
             shown.following < known.replicas

@@ -29,8 +29,8 @@ final class RedisServerConnection {
     private let handler: (ConnectionEvent) -> Void
     private let onFailedBatch: () -> Void
     private var answerReader = AnswerReader()
-    /// The encoded `GET` of the data-loss marker, which is sent after lock commands for the ``MarkerCheck``; nil if
-    /// that check is disabled.
+    /// The encoded `GET` of the data-loss marker key, which is sent after lock commands to detect a `FLUSHALL` (see
+    /// ``MarkerCheck``). Nil if that check is disabled.
     private let markerRead: [UInt8]?
     /// Whether this is a subscription connection.
     private let isListener: Bool
@@ -146,8 +146,8 @@ extension RedisServerConnection {
         if case .error(let text) = reply { readError(text, to: command) }
         if ["INFO", "TIME", "GET"].contains(command) { opening?.infoReplies.append(reply) }
         guard !socket.isClosed, let opening, opening.unanswered.isEmpty else { return }
-        // The client must find out whether the server is a cluster member, or it could use different keys than the
-        // other clients. INFO normally shows this. If INFO is denied, send HELLO, which needs no permission.
+        // Find out whether the server is a cluster member, because keys get a hash tag on a cluster, and all clients
+        // must use the same keys. INFO normally shows this. If INFO is denied, send HELLO, which needs no permission.
         if command != "HELLO", !keys.isOnCluster, case .error(let text) = opening.infoReplies[0],
             text.hasPrefix("NOPERM")
         {
@@ -200,8 +200,8 @@ extension RedisServerConnection {
                 if opening != nil {
                     readHandshake(reply)
                 } else if isListener {
-                    // Close the connection after a transient error, so that the next connection subscribes again. A
-                    // rejected subscription is not retried on the same connection.
+                    // Close the connection after a transient error such as OOM. The error may have rejected a
+                    // subscription, and subscriptions are retried only on a new connection.
                     if let text = reply.transientError { throw ReplyReader.ProtocolError(description: text) }
                     if let push = reply.push { pushes.append(keys.untagged(push)) }
                 } else {

@@ -28,7 +28,8 @@ final class RedisSocket {
     /// The TLS layer; nil without TLS, and until the socket is connected.
     private var security: (any TransportSecurity)?
     private let reader: ReplyReader
-    /// The owner's callbacks. They retain the owner, so they are released when the connection ends.
+    /// The owner's callbacks. They retain the owner, so they are set to nil when the connection ends, to break the
+    /// reference cycle.
     private var handlers: (replies: ReplyHandler, end: (String, Outage) -> Void)?
     private var phase = Phase.connecting
     private var race = AddressRace([])

@@ -23,11 +23,14 @@ package final class RedisTransport: Transport {
     private let checksMarker: Bool
     private var sendBuffer: SendBuffer
     private var scripts = ScriptCache()
-    /// The nodes that are clusters. Their commands bypass the shared send buffer, because their keys have a hash tag.
+    /// The nodes that are clusters. Their keys may need a hash tag, so their commands are encoded separately instead of
+    /// in the shared send buffer.
     private var clusters = NodeSet()
     /// The nodes with unflushed cluster commands or subscriptions, which bypass the send buffer.
     private var unflushed = NodeSet()
 
+    /// Creates the transport, with one node per address. Does not connect yet.
+    ///
     /// - Parameter checksMarker: Whether to verify answers with a ``MarkerCheck``, which detects `FLUSHALL`.
     package init(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,

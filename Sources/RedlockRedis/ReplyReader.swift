@@ -132,7 +132,8 @@ protocol ReplySource {
     /// Starts discarding an oversized reply if it is a single string. Returns whether the reply is being discarded.
     ///
     /// Any client can store a huge value in a key, and reading that value must not close the connection that all locks
-    /// share. The first reply on a connection is never discarded, because it cannot be a stored value.
+    /// share. The first reply on a connection is never a stored value, so an oversized first reply remains a protocol
+    /// error.
     private func skipString() -> Bool {
         guard hasReplied, let missing = missingBytesOfString() else { return false }
         // Replace the hiredis reader, because it cannot discard a partly parsed reply.

@@ -37,9 +37,9 @@ struct SendBuffer {
     /// Streams that have been flushed, kept to reuse their storage. The array never holds more streams than there are
     /// nodes.
     private var spare: [Stream] = []
-    /// The nodes that have rejected a ``BatchScript``. They are never sent another batch, even after a reconnect,
-    /// because a new connection begins with the pending releases. If a batch of those releases failed, they would be
-    /// resent and would arrive after newer acquires.
+    /// The nodes that have rejected a ``BatchScript``. Batching stays off for them even after a reconnect. A new
+    /// connection first sends the pending releases; if these failed as a batch, their retries would arrive after newer
+    /// acquires.
     var refusingBatches = NodeSet()
     /// The nodes that still need a `TIME` command. The engine sends `TIME` to each node separately, but this buffer
     /// collects the nodes and adds one command for all of them. That way the nodes keep sharing one buffer, and later

@@ -6,8 +6,8 @@ internal import RedlockPlatform
 /// Redis-compatible servers and proxies omit some fields, and users may lack permissions. A value that is unavailable
 /// or invalid is nil.
 package enum ServerInfoReader {
-    /// Returns the commands of a probe. INFO is sent once per section, because Redis before 7.0 accepts only one
-    /// section at a time.
+    /// Returns the commands of a probe, the periodic check of an open connection. INFO is sent once per section,
+    /// because Redis before 7.0 accepts only one section at a time.
     package static func probe(markerKey: [UInt8]) -> [[[UInt8]]] {
         [["INFO", "server"], ["INFO", "replication"], ["TIME"]].map(\.words) + [["GET"].words + [markerKey]]
     }
@@ -37,6 +37,8 @@ package enum ServerInfoReader {
         package let reason: String
     }
 
+    /// Parses the server's identity, role, clock and replicas. Throws if the server cannot serve commands yet.
+    ///
     /// - Parameter replies: The replies to the commands of ``probe(markerKey:)`` or ``handshake(markerKey:)``, in the
     ///   same order.
     package static func handshake(_ replies: [Reply]) throws(NotReady) -> Handshake {
@@ -76,9 +78,9 @@ extension ServerInfoReader {
     /// Returns the cause of a transient error, or nil for a permanent error, such as a command that is forbidden,
     /// renamed or unsupported.
     ///
-    /// After a transient error the query is retried, because its reply may reveal a restart. A permanent error is not
-    /// retried, because endless retries would keep the node from ever voting. Proxies have their own error messages,
-    /// which are treated as transient only if they contain a known phrase.
+    /// After a transient error the query is retried, because without the reply the client could miss a restart. A
+    /// permanent error is not retried, because endless retries would keep the node from ever voting. Proxies have their
+    /// own error messages, which are treated as transient only if they contain a known phrase.
     private static func transientCause(of error: String) -> NotReady.Cause? {
         switch error.prefix(while: { $0 != " " }) {
         case "LOADING": return .loading

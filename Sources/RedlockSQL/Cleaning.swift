@@ -1,6 +1,6 @@
 /// Schedules clean-ups, which delete the rows of released and expired locks. Each clean-up scans one page of the table.
 ///
-/// Each client scans rows twice as fast as it can insert them, so the clean-up keeps up with any rate of locks.
+/// A busy client scans about two rows for each row that it may have inserted, so clean-ups keep up with new locks.
 struct Cleaning {
     /// The number of rows that one clean-up scans.
     static let pageRows = 500
@@ -22,12 +22,11 @@ struct Cleaning {
 
     /// Records a command that may insert a row.
     mutating func recordWrite(_ key: [UInt8]) {
-        // Cap `writes` at one page. Clean-ups run without a break while `writes` is high, so a large backlog would
-        // cause a burst of them.
+        // Cap the count, to avoid a long burst of clean-ups. They run back to back until `writes` is below half a page.
         writes = min(writes + 1, Self.pageRows)
-        // Start the first scan at a random prefix of this key. A short-lived process cleans only one page, and should
-        // clean the rows that its earlier runs left behind. Those rows sort near this key or before it, as the prefix
-        // does.
+        // Start the first scan at a random prefix of this key, such as "job:" for "job:42". A short-lived process
+        // cleans only one page. That page should contain the rows left by its earlier runs, whose keys are probably
+        // similar.
         if cursor == nil { cursor = key.prefix(Int.random(in: 0...key.count)).hexadecimal }
     }
 

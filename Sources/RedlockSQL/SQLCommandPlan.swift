@@ -86,9 +86,9 @@ extension SQLCommandPlan {
             self.init(
                 extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [acquire], ifAbsent: .refused())
         case .release(.nothing):
-            // If another process may share the lease (through a lease ticket), `free` is not enough. While that process
-            // commits a renewal, the key may look expired, and `free` skips an expired key. So also run `clear`, which
-            // removes the owner ID even from an expired key.
+            // Also run `clear` if another process may be renewing this lock, as with `redlock break` or a
+            // `LeaseTicket`. Until that renewal commits, the key may look expired, so `free` would skip it and leave it
+            // held. `clear` removes the owner ID even from an expired key.
             let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
             self.init(key, statements: [.free(key: key, ownerID: ownerID)] + last) {
                 $0[0].changed > 0 ? .released : .missing
@@ -141,8 +141,8 @@ extension SQLCommandPlan {
             guard let state = KeyState(results[first.count + 1]) else { return absent }
             guard state.owner == ownerID else { return .refused() }
             if results.prefix(first.count).contains(where: \.isTaken) { return .repaired }
-            // No changed row can still mean success: if the key already lasts longer than requested, MariaDB reports no
-            // change.
+            // The renewal has also succeeded if the key already lasts longer than requested. In that case, MariaDB
+            // reports zero changed rows.
             return results[first.count].changed > 0 || state.milliseconds > milliseconds ? .granted : nil
         }
         self.init(key, statements: first + [extend, .state(key: key)]) {
@@ -182,7 +182,7 @@ extension SQLCommandPlan {
     static let serverInfo = SQLCommandPlan(statements: [.serverInfo]) { .identity(Handshake(serverInfo: $0[0].row)) }
 
     /// Returns a plan that subscribes to a key's channel, or unsubscribes. ``ConnectionEvent/ofListener`` converts the
-    /// reply into a push.
+    /// reply into a subscription event (``Push``).
     static func subscription(_ isWanted: Bool, to key: [UInt8]) -> SQLCommandPlan {
         SQLCommandPlan(statements: [isWanted ? .subscribe(key: key) : .unsubscribe(key: key)]) { _ in
             isWanted ? .granted : .missing
@@ -195,8 +195,8 @@ extension SQLCommandPlan {
 }
 
 extension ConnectionEvent {
-    /// This event, converted for a subscription connection: replies to subscribe and unsubscribe commands become
-    /// pushes.
+    /// This event in the form that subscribers expect: each command reply becomes `.subscribed`, `.unsubscribed` or
+    /// `.refused`. Other events are unchanged.
     var ofListener: ConnectionEvent {
         guard case .answers(let answers) = self else { return self }
         return .pushes(

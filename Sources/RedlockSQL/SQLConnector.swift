@@ -13,8 +13,8 @@ struct DialFailure: Error, Hashable {
 }
 
 /// The timeout of the TCP connect, in milliseconds. This is shorter than the timeout for opening the whole connection,
-/// so that a holder gives up on a dead primary quickly. The holder must reach the new primary before that server's
-/// quarantine ends. After that, other clients can acquire the lock.
+/// so that a holder gives up on a dead primary quickly. After a failover, the new primary grants no new locks for a
+/// short time (the quarantine). The holder must restore its lock there within that time.
 let tcpConnectTimeout: Int32 = 2_000
 
 /// Connects to one server on a background thread, because the client libraries block on DNS lookups and file reads.

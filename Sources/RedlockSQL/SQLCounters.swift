@@ -11,9 +11,9 @@ package enum SQLCounters {
         package var deleted: Int64 = 0
     }
 
-    /// Raises the low-water mark to the cutoff, and deletes the counters up to that value. Rows that another
-    /// transaction has locked are skipped. Each page of rows is a separate, short transaction, because a deletion
-    /// blocks acquires of its keys until the commit.
+    /// Deletes the fencing counters up to `cutoff`. First raises the low-water mark, which stands in for deleted
+    /// counters, so that fencing tokens never decrease. Rows that another transaction has locked are skipped. Each page
+    /// of rows is a separate, short transaction, because a deletion blocks acquires of its keys until the commit.
     ///
     /// - Parameters:
     ///   - cutoff: The highest counter to delete, as microseconds since 1970.

@@ -28,6 +28,8 @@ final class SQLNodeConnection {
     private var server: SQLResult?
     private var cleaning = Cleaning()
 
+    /// Creates a node connection. Call ``open()`` to connect.
+    ///
     /// - Parameter connect: Creates the underlying connection, given the callback for that connection's events.
     init(
         loop: EventLoop,
@@ -93,7 +95,7 @@ final class SQLNodeConnection {
 
     private func run(_ batch: SQLBatch) {
         var batch = batch
-        // There is nothing to send if the remaining commands need no statement, or if all commands have failed.
+        // Complete the batch without a transaction if it has no SQL left to run, as when all its commands have failed.
         if batch.statements.isEmpty { batch.recordSuccess([]) }
         if let answers = batch.result {
             phase = .idle

@@ -2,7 +2,7 @@ internal import RedlockCore
 internal import RedlockIO
 
 /// Emulates subscriptions where the server cannot provide them: polls the keys that this client waits for, and reports
-/// each release as a push.
+/// each release as if the server had published it.
 final class SQLPoller {
     /// The polling interval, in nanoseconds.
     static let interval: Int64 = 100_000_000
@@ -25,6 +25,8 @@ final class SQLPoller {
     private var unanswered = 0..<0
     private var nextRead: Int64 = 0
 
+    /// Creates a poller with no subscriptions.
+    ///
     /// - Parameter handler: Receives the connection's events, with the replies to polls converted into pushes.
     init(handler: @escaping (ConnectionEvent) -> Void) {
         self.handler = handler
@@ -68,7 +70,8 @@ final class SQLPoller {
         if !pushes.isEmpty { handler(.pushes(pushes)) }
     }
 
-    /// Records whether a key is held, and returns the pushes that the change causes.
+    /// Records whether a key is held, and returns the resulting subscription events. The first poll confirms or refuses
+    /// the subscription, and later polls report releases.
     private func record(_ answer: Answer, forKeyAt index: Int) -> [Push] {
         let wasHeld = keys[index].isHeld
         if case .key(let report) = answer {

@@ -3,9 +3,9 @@ internal import RedlockIO
 
 /// The address of a SQL node, and the factory for its PostgreSQL or MySQL connections.
 struct SQLServer {
-    /// The value of the column `token` in the table's version row. That row has the empty key, which no resource can
-    /// have. The row also stores the low-water mark of the fencing counters (in `number`) and the ``DataLossMarker``
-    /// (in `holder`).
+    /// The table's format version. It is stored in the column `token` of the *version row*, a metadata row whose key is
+    /// empty, so that no lock can use it. That row also stores the low-water mark of the fencing counters (in `number`)
+    /// and the ``DataLossMarker`` (in `holder`).
     static let tableVersion = "redlock table version 2"
     /// The error message for a table without a primary key. In such a table, two clients could each insert a row for
     /// the same lock.
@@ -22,6 +22,8 @@ struct SQLServer {
     private let mySQL: SQLConnector<MySQLHandle>
     #endif
 
+    /// Creates the connection factory without connecting.
+    ///
     /// - Parameter name: The connection name that the server shows; nil for "redlock".
     init(_ address: NodeAddress, name: String?, loop: EventLoop) {
         self.address = address

@@ -7,8 +7,9 @@ package enum SQLTable {
         case made
         /// The table already existed, with the current format version.
         case found
-        /// The table existed but had been emptied, so its version row was inserted again. Clients treat this as a data
-        /// loss, like a restore from a backup, because the deleted rows may include locks that are still held.
+        /// The table existed but had been emptied, so the row with its format version was inserted again. Clients treat
+        /// this as a data loss, like a restore from a backup, because the deleted rows may include locks that are still
+        /// held.
         case repaired
     }
 
@@ -86,8 +87,8 @@ protocol BlockingTable {
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome
 
-    /// Inserts the version row with the data-loss marker `restored`, unless another process has already inserted the
-    /// row.
+    /// Inserts the version row into an emptied table, unless another process has already done so. The row's data-loss
+    /// marker is set to `restored`, which tells clients that locks may have been lost.
     func restoreVersionRow() throws(SQLTable.Failure)
 
     @discardableResult

@@ -24,6 +24,8 @@ package final class SQLTransport: Transport {
     private let label: String
     private var nodes: [Node]
 
+    /// Creates the transport without opening any connections.
+    ///
     /// - Parameter addresses: The addresses of all nodes. Only the SQL nodes are used.
     package init(to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous) {
         self.loop = loop

@@ -42,8 +42,8 @@ public final class InMemoryNodes: Sendable {
         var transports: [WeakTransport] = []
         /// The key prefix of the first client; nil until a client is created.
         var keyPrefix: [UInt8]?
-        /// The holder labels of all clients created so far. Each key identifies its client by an index into this array,
-        /// stored in `origin.client`. Index 0 means no client.
+        /// The holder labels of all clients created so far. A stored key records which client set it as an index into
+        /// this array (in the key's `origin.client`). Index 0 means no client.
         var labels = [""]
         /// Incremented whenever a node handles a request or a test changes a node.
         var changes: UInt64 = 0
@@ -82,8 +82,8 @@ public final class InMemoryNodes: Sendable {
         self.time = time
         self.keepsKeys = keepsKeys
         var node = Node()
-        // Write the data-loss marker as `redlock init` does, so that a test need not wait for the quarantine of new
-        // nodes.
+        // Mark the node as initialized, as `redlock init` does. Otherwise clients would suspect that the empty node has
+        // lost data, and a test would have to wait out a quarantine before its first lock.
         node.stored.marker = DataLossMarker(incarnation: "\(node.run)", id: 1, cause: .declaredEmpty).description
         state = Locked(State(nodes: Array(repeating: node, count: count)))
     }
@@ -399,7 +399,8 @@ public struct InMemoryNode: Sendable {
 }
 
 extension InMemoryNodes {
-    /// A reading of two clocks, in nanoseconds: the time source, and the wall clock (since 1970).
+    /// The current time on two clocks, in nanoseconds: the monotonic clock (real or manual), and the wall clock (since
+    /// 1970).
     struct Moment: Sendable {
         let time: Int64
         let wall: Int64
@@ -488,7 +489,7 @@ extension InMemoryNodes.Node {
         return answer
     }
 
-    /// Returns the label index of the client that set the key, or zero if the key does not exist.
+    /// Returns the client that set the key, as an index into `State.labels`; zero if the key does not exist.
     func client(of key: ResourceKey) -> Int {
         resources[key].flatMap { stored.keys[$0] }.map { Int($0.origin.client) } ?? 0
     }

@@ -182,8 +182,8 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
         var output = Output(hasWaiters: !state.waiters.isEmpty)
         output.isOver = !state.nodes[node].isRunning || state.nodes[node].run != connections[node][kind]!.run
         guard !output.isOver, !state.nodes[node].hangs else { return output }
-        // Read the time while holding the state lock. A time read earlier could be older than one that the node has
-        // already seen. The node would conclude that its clock was set back, and invalidate wait queue entries.
+        // Read the time while holding the state lock, so that the node sees the times of all clients in order.
+        // Otherwise the node could conclude that its clock was set back, and invalidate wait queue entries.
         let now = shared.now
         // Move the requests out of the connection and back afterwards, so that the array is not copied.
         var requests: [(request: Request, due: Int64)] = []

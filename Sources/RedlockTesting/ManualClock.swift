@@ -27,8 +27,8 @@ public final class ManualClock: Sendable {
     /// Advances the clock one deadline at a time, so that renewals, timeouts, retries and expiries happen at their
     /// scheduled times. Returns when all of them have been processed. Resumed tasks may not have run yet.
     ///
-    /// An active `runOnSchedule` call performs every run and retry that becomes due. The clock waits for each body to
-    /// finish, but for at most one second of real time, so that a body can also wait for the test.
+    /// An active `runOnSchedule` call performs every run and retry that becomes due. The clock waits up to one second
+    /// of real time for each run's body to finish. The limit prevents a deadlock if the body is waiting for the test.
     ///
     /// - Parameter duration: The time to advance by, which must not be negative. Zero processes everything that is due
     ///   now. The clock stops after 50 years.

@@ -20,9 +20,8 @@ extension Redlock {
         /// stores a data-loss marker under the key `redlock:node` (after the ``keyPrefix``). During the quarantine,
         /// holders restore their keys, and calls wait instead of failing.
         ///
-        /// For the first 36 s, the node's grant to a request counts only if every responding node grants the lock.
-        /// During that time, a job needs a grant from all nodes. An attempt to acquire a lock must finish within the
-        /// shortest quarantine.
+        /// For the first 36 s, the node's vote counts for a request only if every responding node grants the lock, and
+        /// for a job only if all nodes do. An attempt to acquire a lock must finish within the shortest quarantine.
         ///
         /// **A second holder is possible if nodes lose a holder's key, and the holder does not restore it within the
         /// shortest quarantine among the clients of that lock.** ``Quarantine/fixed(_:)`` can rule that out. The
@@ -63,13 +62,14 @@ extension Redlock {
         /// minute.
         ///
         /// A late node gets no new attempts until it has caught up, but its replies still count. A call that needs the
-        /// replies of late nodes waits six times this timeout, but at most 3 s. If the timeout is above 3 s, the call
-        /// waits for the timeout. Automatic renewals wait as long as the lease is valid. So slow replies require a
-        /// higher timeout only if they take over 3 s.
+        /// replies of late nodes waits six times this timeout, but at most 3 s. A timeout above 3 s is used unchanged.
+        /// Automatic renewals wait as long as the lease is valid. So slow replies require a higher timeout only if they
+        /// take over 3 s.
         ///
         /// For safety, keep the timeout above the slowest node's usual latency. After other nodes have lost data, the
-        /// slowest node may still have a holder's key, and a request waits only for this timeout to receive that node's
-        /// refusal. During such a recovery, a timeout below 500 ms is raised to 500 ms.
+        /// slowest node may be the only one that still has a holder's key. A request waits no longer than this timeout
+        /// for that node to answer that the lock is held. During such a recovery, a timeout below 500 ms is raised to
+        /// 500 ms.
         ///
         /// The timeout covers one round trip. If the node list has a SQL server, a command may take three times as
         /// long, because it waits for the transaction in progress. With etcd it may take four times as long.
@@ -208,8 +208,8 @@ extension Redlock {
 extension Redlock.Configuration {
     /// Settings for TLS connections (version 1.2 or later).
     ///
-    /// Each new connection reloads the files for the next connection, so certificates can be rotated without a restart.
-    /// A server's certificate must match the host name or IP address in its URL.
+    /// Certificates can be rotated without a restart: each new connection triggers a reload of the files, which takes
+    /// effect for the following connection. A server's certificate must match the host name or IP address in its URL.
     public struct TLS: Hashable, Sendable {
         /// The path of a PEM file with trusted CA certificates. Default nil: the system's CA certificates.
         public var authorities: String?

@@ -3,8 +3,8 @@ internal import RedlockIO
 extension Redlock {
     /// The URLs of a lock's nodes and, while servers are being replaced, the URLs of the previous list.
     ///
-    /// A client with both lists needs a quorum of each, so it excludes clients that have only one of them. The steps of
-    /// a replacement are in `docs/operations/maintenance.md`.
+    /// A client with both lists needs a quorum of each, so its locks also keep out clients that use only the old or
+    /// only the new list. The steps of a replacement are in `docs/operations/maintenance.md`.
     public struct NodeList: Hashable, Sendable {
         /// The URLs of the nodes; during a replacement, those of the new list.
         public let urls: [String]
@@ -28,8 +28,8 @@ extension Redlock {
     /// empty entry is an error, whether it is between two commas, before the first comma or after the last: a missing
     /// node would silently change the quorum. The client checks the entries themselves.
     ///
-    /// Hosts that follow the URL of a cluster or of Sentinels after commas are additional members:
-    /// `redis+cluster://a,b,c`, `redis+sentinel://a,b,c/main` and `etcd://a,b,c` are one node each.
+    /// Within the URL of a cluster or of Sentinels, commas separate the members, not nodes: `redis+cluster://a,b,c`,
+    /// `redis+sentinel://a,b,c/main` and `etcd://a,b,c` are one node each.
     ///
     /// During a node replacement, `|` separates the old list from the new one: `a,b,c | a,b,d`. Operators can therefore
     /// replace a service's nodes without changing its code.

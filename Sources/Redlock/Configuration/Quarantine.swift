@@ -11,8 +11,8 @@ extension Redlock.Configuration {
         case automatic
         /// One fixed duration for all calls and TTLs, even on new servers: 1 s to 25 hours.
         ///
-        /// If all clients of a lock set at least the lock's TTL plus 1% plus 5 s, no restart or failover can let two
-        /// clients hold the lock.
+        /// To rule out a second holder after a restart or a failover, set at least 1.01 × TTL + 5 s in all clients of
+        /// the lock: for example, 36 s for a TTL of 30 s.
         case fixed(Duration)
         /// No quarantine. A node that restarts without its data, or a promoted replica, can then grant locks that other
         /// clients still hold. Use this setting in tests, or if the nodes never lose data and never fail over.

@@ -33,8 +33,8 @@ extension Redlock {
             /// A call without a time limit, such as `lead` or `runOnSchedule`, keeps waiting because of a problem, such
             /// as an outage or another program's key. Not reported if another client simply holds the lock.
             ///
-            /// Each distinct reason is reported once, up to 16 reasons. The reasons can be reported again after an
-            /// attempt has found the lock held.
+            /// Each distinct reason is reported once, up to 16 reasons. The list of reported reasons is reset whenever
+            /// an attempt finds that another client holds the lock.
             public static let stillWaiting = Kind(rawValue: "stillWaiting")
             /// The lock was acquired. It is valid for ``Event/expiresIn``.
             public static let acquired = Kind(rawValue: "acquired")
@@ -103,7 +103,8 @@ extension Redlock {
             /// its expiry. Holders renew or repair their keys. ``Event/reason`` has the details. Reported at most once
             /// a minute for each node.
             public static let nodeExpiresEarly = Kind(rawValue: "nodeExpiresEarly")
-            /// A quarantine ended, and the node grants locks again. Jobs may have to wait longer.
+            /// A quarantine ended, and the node grants locks again. Jobs have a longer quarantine by default, so they
+            /// may still have to wait.
             public static let nodeQuarantineEnded = Kind(rawValue: "nodeQuarantineEnded")
             /// Two nodes in the list are the same server, so this node's vote does not count. ``Event/reason`` names
             /// the other node. Reported once for each pair, until the pair changes.

@@ -27,8 +27,8 @@ public struct RedlockError: Error, Hashable, Sendable {
         /// No quorum of nodes was available before the wait timed out.
         public static let unavailable = Code(rawValue: "unavailable")
         /// Too many nodes reject this client's user, password, permissions, database or TLS settings. A call fails with
-        /// this code immediately, or after 30 s if the settings have worked before. The exception is a client whose
-        /// password can change at run time: its calls keep waiting.
+        /// this code immediately, or after 30 s if the settings have worked before. If the password comes from a file
+        /// or a closure, calls keep waiting instead, because the password may change.
         public static let accessDenied = Code(rawValue: "accessDenied")
         /// The lease expired before the acquisition or extension completed.
         public static let expired = Code(rawValue: "expired")

@@ -1,6 +1,7 @@
 internal import RedlockCore
 
-/// The recipient of the engine's answers about one session: the request until the lock is granted, and then the lease.
+/// The caller's side of one session (a lock request, from the call until the release). The engine's results go to a
+/// `LockRequest` until the lock is granted, and to a `LeaseState` after that.
 struct Caller {
     fileprivate enum Recipient {
         case request(LockRequest)
@@ -50,8 +51,8 @@ struct Callers {
         entries[Int(session.index)] = Entry(generation: session.generation, recipient: recipient)
     }
 
-    /// Makes the lease the recipient for a session that was just granted. Returns the replaced request, or nil if the
-    /// session no longer exists.
+    /// Replaces a session's request with its lease, once the lock is granted. Returns the replaced request, or nil if
+    /// the session no longer exists.
     mutating func replaceRequest(of session: SessionID, by lease: LeaseState) -> LockRequest? {
         guard let index = index(of: session) else { return nil }
         defer { entries[index].recipient?.recipient = .lease(lease) }

@@ -3,8 +3,8 @@ internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// The driver runs the engine on real sockets and clocks: it passes inputs to the engine and carries out the engine's
-/// directives.
+/// The driver connects the engine (the locking logic, which does no I/O) to real sockets and clocks. It passes calls,
+/// replies and timers to the engine, and carries out the actions that the engine returns, called directives.
 ///
 /// The driver makes no locking decisions. Other threads only post messages, and everything else runs on the event
 /// loop's thread. This is why the class is safely `Sendable`. After the loop has stopped, the posting threads handle
@@ -85,8 +85,8 @@ final class Driver: @unchecked Sendable {
     private var messages: [Message] = []
     /// The directives that the engine has returned. Empty except while the driver is carrying them out.
     private var directives: [Directive] = []
-    /// The time when the engine first ran after the last flush; nil if it has not run since. Used to detect that
-    /// commands were flushed late (see `Limits.lateWrite`), in which case their node timeouts restart.
+    /// The time when the engine first ran after the sockets were last flushed; nil if it has not run since. If the next
+    /// flush is late (`Limits.lateWrite`), the commands' timeouts restart, so that the nodes do not appear slow.
     private var unwrittenSince: Instant?
     var callers = Callers()
     /// The callers whose acquire or release has finished in the current batch of inputs. All are resumed together at
@@ -116,6 +116,8 @@ final class Driver: @unchecked Sendable {
     private var timerTime: Instant?
     private var shutdownWaiters: [Suspension] = []
 
+    /// Creates a driver, without starting its event loop or connecting.
+    ///
     /// - Parameter nodes: The node names for errors and events, in the same order as the transport's nodes.
     init(
         _ transport: any Transport, nodes: [String], loop: EventLoop, policy: Policy, observers: Observers
@@ -302,8 +304,9 @@ extension Driver {
     }
 
     private func resumeAnswered() {
-        // Tell the inbox to batch the next messages of these callers: it holds messages back until all callers have
-        // run, or until a timeout. Do not batch with a test's manual clock, because the timeout might never expire.
+        // Have the inbox hold messages back until all tasks resumed below have run, or until a timeout, so that their
+        // next commands share one socket write. Do not batch with a test's manual clock, because the timeout might
+        // never expire.
         if !clock.isManual { inbox.withLock { $0.expect(callers: answered.count, at: clock.now()) } }
         for caller in answered { caller.resume() }
         answered.empty()
@@ -475,7 +478,7 @@ extension Driver {
         }
     }
 
-    /// - Parameter detail: The detail text to use if the vote has no detail of its own.
+    /// Converts one vote of the engine to a public vote. `detail` is used if the vote has no detail text of its own.
     func nodeVote(_ vote: Vote, of node: Int, detail: String? = nil) -> NodeVote {
         NodeVote(vote, node: nodes[node], detail: detail) { nodes[$0] }
     }

@@ -9,12 +9,11 @@ struct Inbox {
     /// The maximum time that messages are held back. A limit is needed because a resumed task may be waiting for a busy
     /// actor, or for a thread.
     static let gatheringTime = Nanoseconds.milliseconds(1)
-    /// The inbox size at which a batch waits for one more message. Normally the event loop is woken as soon as the last
-    /// resumed task starts to run. With this many messages queued, the loop is woken later, by the message that this
-    /// task will probably post.
+    /// The threshold for a large batch of messages. A smaller batch is sent as soon as all resumed tasks are running
+    /// again. A large batch waits for one more message, which the last of those tasks is probably about to post.
     static let manyMessages = 16
-    /// The batch size limit, per node. The inbox hands over a full batch without waiting for more tasks to post
-    /// messages, so that the nodes can work while those tasks run.
+    /// A batch is full at this many messages times the number of nodes. A full batch is sent without waiting for the
+    /// remaining tasks, so that the nodes can work while those tasks run.
     static let messagesPerWave = 32
 
     /// The number of queued messages that forces a flush. A flush costs one write for each node, so the threshold grows

@@ -51,7 +51,7 @@ struct LeaseState: Sendable {
         var loss: RedlockError?
         /// The callers to resume when the release has finished.
         var releasing: [Suspension] = []
-        /// The callers that wait for the renewal that checks the lease after a clock jump; see ``Values/needsCheck``.
+        /// The callers waiting to learn whether the lock is still held after a clock jump; see ``Values/needsCheck``.
         var awaitingCheck: [Suspension] = []
         /// The loss handlers, keyed by ID so that removal takes constant time.
         var lossHandlers: [UInt64: LossHandler] = [:]
@@ -104,8 +104,8 @@ extension LeaseState {
 }
 
 extension LeaseState {
-    /// Registers the caller to be resumed when the pending check of the lease has finished (see ``Values/needsCheck``).
-    /// Returns false if no check is pending; the caller is then not resumed.
+    /// Registers the caller to be resumed once a renewal shows whether the lock is still held after a clock jump.
+    /// Returns false if no such renewal is pending (see ``Values/needsCheck``); the caller is then not resumed.
     func awaitCheck(_ caller: Suspension) -> Bool {
         withLock { state in
             if state.needsCheck { state.watchers().awaitingCheck.append(caller) }
@@ -159,8 +159,8 @@ extension LeaseState {
     /// Cancels the holder's body as if the lease were lost, but keeps renewing the lease. If the lease is already lost,
     /// the earlier error is kept.
     ///
-    /// Unlike a real loss, stepping down does not end a pending check (see ``Values/needsCheck``). The result of the
-    /// check is still needed to tell whether the lock protected the work.
+    /// Unlike a real loss, stepping down does not clear ``Values/needsCheck``. After a clock jump, the renewal's result
+    /// is still needed to tell whether the lock protected the work.
     func stepDown(_ reason: RedlockError) {
         let handlers = withLock { state in
             let watchers = state.watchers()

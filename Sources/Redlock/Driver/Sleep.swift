@@ -9,8 +9,8 @@ final class Sleep: Sendable {
     let end: Instant
     /// Whether the sleep ends when its task is cancelled.
     ///
-    /// If true, the sleep also ends immediately if it starts during a shutdown. (Sleeps that started before the
-    /// shutdown always end, whatever this flag is.)
+    /// A shutdown ends all running sleeps, regardless of this flag. A sleep that starts during the shutdown ends
+    /// immediately only if this flag is true.
     let isInterruptible: Bool
     /// A callback that runs on the event loop when the timer expires. Not called if the sleep is interrupted.
     fileprivate let onExpiry: @Sendable () -> Void

@@ -10,7 +10,8 @@ struct WallClockBesideBoot: Sendable {
     /// The threshold, in microseconds, above which a forward jump of the wall clock is verified by reading the clock
     /// again. Smaller jumps are passed to the engine unchanged.
     private static let grain: Int64 = 1_000
-    /// The longest time that a valid reading may take, in nanoseconds.
+    /// The time limit for reading the wall clock, in nanoseconds. A slower reading is discarded, because the process
+    /// may have been paused during it.
     private static let longestReading: Int64 = 100_000
     /// The maximum number of readings to verify a jump. If all of them take too long, the jump is not reported.
     private static let readings = 8

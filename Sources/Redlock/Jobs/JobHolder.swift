@@ -2,8 +2,8 @@ internal import RedlockCore
 internal import RedlockIO
 package import RedlockJobs
 
-/// The holder of a job's lock. Runs a `JobMachine`: sends the machine's commands to the nodes, and reports the
-/// machine's decisions as events.
+/// The holder of a job's lock. It reads and writes the job's record of attempts on the nodes, and reports each attempt
+/// as events. A `JobMachine` decides whether an attempt is due, and what to store.
 package struct JobHolder<Held: Lease>: Sendable {
     /// The delay before retrying a failed read or write of the job's record.
     private static var retryInterval: Nanoseconds { .milliseconds(200) }
@@ -12,7 +12,7 @@ package struct JobHolder<Held: Lease>: Sendable {
     private var machine: JobMachine
     private var clock: MonotonicClock { lease.driver.clock }
 
-    /// - Parameter now: Milliseconds since 1970.
+    /// Creates the holder for a job's lock that was just acquired. `now` is in milliseconds since 1970.
     init(_ lease: Held, for request: JobRequest, at now: Int64) {
         let redlock = lease.redlock
         let holder = RunAttempt.Holder(name: redlock.configuration.holder.identity.label, lease: lease.id)

@@ -15,6 +15,8 @@ package struct JobRequest: Sendable {
 
     package var run: ScheduledRun { ScheduledRun(rules.run) }
 
+    /// Validates the arguments of a job.
+    ///
     /// - Throws: ``RedlockError`` with the code `invalidArgument`.
     package init(
         _ resource: Resource, run: ScheduledRun, of timetable: Timetable? = nil, ttl: Duration?,
@@ -49,8 +51,8 @@ package struct JobRequest: Sendable {
         rules.startingDeadline = policy.startingDeadline?.millisecondsRoundedUp
     }
 
-    /// Whether this process is responsible for the run: the process was started for this run, or was already following
-    /// the schedule when the run became due.
+    /// Whether this process should report `runSkipped` if it misses the run. False only if the run was already due
+    /// before this process called `runOnSchedule`.
     var isResponsible: Bool { (rules.scheduledSince ?? .min) <= (rules.run.times?.last ?? .max) }
 
     /// The time until the next scheduled run supersedes this run, by the local wall clock; nil for a named run or a

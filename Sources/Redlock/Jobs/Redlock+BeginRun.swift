@@ -12,7 +12,8 @@ package enum RunStart<Held: Lease>: Sendable {
 }
 
 extension Redlock {
-    /// Waits for the job's lock and for the backoff after a failed attempt, and starts an attempt if one is due.
+    /// Acquires the job's lock, and starts an attempt if one is due. If the previous attempt failed, the function also
+    /// waits for the retry delay.
     ///
     /// The function first looks for a stored success, so that the caller does not wait for the lock if the run is
     /// already done.

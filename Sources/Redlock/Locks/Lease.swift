@@ -104,14 +104,14 @@ extension Redlock.Lease {
 
     /// Returns an error if the lease is lost or has expired; otherwise nil.
     ///
-    /// If a renewal is checking the lease after a clock jump, the function first waits for the result. If the lease has
-    /// expired but the driver has not noticed yet, the function waits for the driver to provide the reason.
+    /// The function may wait in two cases. After a clock jump, it waits for the renewal that shows whether the lock is
+    /// still held. If the lease has just expired, it waits for the event loop to notice and to provide the reason.
     package func lossOrLapse() async -> RedlockError? {
         await waitForCheck()
         if let loss { return loss }
         guard isOver else { return nil }
-        // The lease looks expired, but the driver may have renewed it and not yet updated `state`. Wait for the driver
-        // to handle its pending work, and then check again.
+        // The lease looks expired, but the event loop may have renewed it and not yet updated `state`. Wait for the
+        // loop to handle its pending work, and then check again.
         await Suspension.wait { driver.post(.afterEarlier($0)) }
         guard isOver else { return loss }
         let promise = ReplyPromise<RedlockError?>()
@@ -119,15 +119,16 @@ extension Redlock.Lease {
             ?? RedlockError(.lost, Loss.Reason.expired.message, resource: resource)
     }
 
-    /// Returns ``isValid``. If a renewal is checking the lease after a clock jump, the function first waits for the
-    /// result.
+    /// Returns ``isValid``. If a clock jump has put the lease in doubt, first waits for the renewal that shows whether
+    /// the lock is still held.
     package func isValidAfterCheck() async -> Bool {
         if isValid { return true }
         await waitForCheck()
         return isValid
     }
 
-    /// Waits for the renewal that checks the lease after a clock jump. Returns immediately if no check is pending.
+    /// Waits for the renewal that shows whether the lock is still held after a clock jump. Returns immediately if no
+    /// such renewal is pending.
     private func waitForCheck() async {
         guard state.withLock({ $0.needsCheck }) else { return }
         await Suspension.wait { if !state.awaitCheck($0) { $0.resumeHere() } }
@@ -208,8 +209,8 @@ extension Redlock.Lease {
     /// after 3 s by default. A failed release is retried in the background; see ``Redlock/Event/Kind/releaseFailed``.
     /// The call never throws, even if the lease has expired or was already released. Cancellation does not stop it.
     ///
-    /// If part of a minimum hold remains, the release is retried until a quorum has stored the remaining time, for at
-    /// most one TTL.
+    /// If the lock's minimum hold time has not passed yet, the keys are set to expire at the end of that time. This is
+    /// retried for up to one TTL, until a quorum confirms it.
     ///
     /// - Returns: True if the lock was held until now, and its holder was not told to stop. If false, another client
     ///   may have acquired the lock meanwhile; see ``loss``.

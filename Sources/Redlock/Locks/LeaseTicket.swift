@@ -129,10 +129,10 @@ extension Redlock.Lease {
         return try await detachWithoutExtension()
     }
 
-    /// Waits up to a tenth of the TTL for the nodes outside the quorum to execute the lease's commands.
+    /// Waits up to a tenth of the TTL for the slower nodes to set or extend the lease's key too.
     ///
-    /// No client repairs the keys of a detached lease. If the process exited while a node was still connecting, that
-    /// node would never get the key, and the lock would not survive the failure of another node.
+    /// Once a lease is detached, no client sets its key on nodes that lack it. If the process exited while a node was
+    /// still connecting, that node would never get the key, and the lock would not survive the failure of another node.
     package func waitForSlowerNodes() async {
         // Use a read as a barrier: each node replies in order, so the read finishes after the lease's commands.
         var read = AdminRequest.read([redlock.configuration.keyPrefixBytes + resource.bytes])
@@ -240,9 +240,9 @@ extension Redlock {
         ticket.origin.lists != TicketOrigin(self).lists
     }
 
-    /// Whether the ticket's lease has certainly ended, because too few nodes for a quorum can still have the ticket's
-    /// key. A node that does not answer is assumed to have the key. While nodes are being replaced, a quorum must be
-    /// ruled out in both the old and the new node list.
+    /// Whether the ticket's lease has certainly ended: the nodes that still have its key do not form a quorum. A node
+    /// that does not answer is assumed to have the key. While nodes are being replaced, a quorum must be ruled out in
+    /// both the old and the new node list.
     private func isOver(_ ticket: LeaseTicket, key: [UInt8]) async -> Bool {
         guard ticket.origin.sharesList(with: self) else { return false }
         let keys = await readKeys(at: [key])[0].map { try? $0.get() }

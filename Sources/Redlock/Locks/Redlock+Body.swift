@@ -10,8 +10,9 @@ extension Redlock {
     ///
     /// - Returns: The result of `body`; nil if the lease became invalid before `body` could start. In that case `body`
     ///   did not run, and the lease is not released.
-    /// - Throws: The lease's loss if there is one, and otherwise the error of `body`. During a shutdown, `shutDown`
-    ///   replaces the error of `body`. Every ``RedlockError`` has the outcome of `body` in ``RedlockError/bodyResult``.
+    /// - Throws: The error in `lease.loss` if there is one, and otherwise the error of `body`. During a shutdown,
+    ///   `shutDown` replaces the error of `body`. Every ``RedlockError`` has the outcome of `body` in
+    ///   ``RedlockError/bodyResult``.
     func run<Held, Value>(
         _ body: (Held) async throws -> Value, under lease: Held, kind: LockKind<Held>,
         isolation: isolated (any Actor)?
@@ -38,8 +39,8 @@ extension Redlock {
         let held = HeldLeases.ofThisTask + [lease]
         let executor = preferredExecutor()
         return await withoutActuallyEscaping(body) { body in
-            // A test's manual clock does not advance while a `PacedTask` is marked as running. Mark it as running until
-            // `cancelAtLoss` is set up for the new task.
+            // Keep a test's manual clock from advancing until `cancelAtLoss` is set up for the new task. The clock
+            // stands still between `resume()` and `suspend()` of a `PacedTask`.
             let paced = PacedTask.current
             paced?.resume()
             // The new task runs on the caller's actor, because the closure captures `isolation`.
@@ -85,8 +86,8 @@ extension Redlock.Lease {
         if let loss = loss ?? lapse, loss.code != .shutDown || hadExpired { throw loss }
     }
 
-    /// Whether the nodes have excluded other clients until `instant`. This can be true even if the holder was told to
-    /// stop earlier.
+    /// Whether the lock still kept other clients out at `instant`: the lease had not expired, and there is no sign that
+    /// its keys were lost. This can be true even if the holder was told to stop earlier.
     package func wasExclusive(until instant: ContinuousClock.Instant) -> Bool {
         instant < validUntil && !state.withLock { $0.mayHaveLostKeys }
     }
@@ -99,7 +100,8 @@ private func preferredExecutor() -> (any TaskExecutor)? {
     return unsafe withUnsafeCurrentTask { unsafe $0?.unownedTaskExecutor?.asTaskExecutor() }
 }
 
-/// Runs a body with its caller's executor preference, and outside of its caller's ``WaitScope``.
+/// Runs a lock's body with the caller's executor preference. Also clears the ``WaitScope``, so that the body can still
+/// acquire other locks after that scope has ended.
 private func withContextOfBody<Value>(
     _ executor: (any TaskExecutor)?, isolation: isolated (any Actor)?, _ body: () async throws -> Value
 ) async throws -> Value {

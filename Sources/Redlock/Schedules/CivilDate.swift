@@ -8,7 +8,7 @@ package struct CivilDate: Hashable, Sendable {
     /// The day of the week, from 0 (Sunday) to 6 (Saturday).
     let weekday: Int64
 
-    /// - Parameter days: Days since 1 January 1970.
+    /// Creates the date that is `days` days after 1 January 1970.
     package init(days: Int64) {
         // This calculation starts each year in March, so that the leap day is the last day of the year. Day 0 is 1
         // March of the year 0, a Wednesday.

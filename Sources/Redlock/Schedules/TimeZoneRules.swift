@@ -16,6 +16,8 @@ package struct TimeZoneRules: Sendable {
     /// The yearly rule that applies from the last transition on.
     private var rule: TimeZoneRule?
 
+    /// Loads a time zone by name.
+    ///
     /// - Parameter given: The name of the zone; nil to use `CRON_TZ`, or else `TZ`, or else the machine's zone, as cron
     ///   does.
     /// - Throws: ``RedlockError`` with the code `invalidArgument` if there is no such zone.

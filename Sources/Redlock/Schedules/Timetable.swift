@@ -12,6 +12,8 @@ package enum Timetable: Sendable {
     /// check does not depend on the clock.
     private static let sampleTime: Int64 = 1_800_000_000_000
 
+    /// Creates a timetable that is due at each multiple of `period` since 1970, plus `offset`.
+    ///
     /// - Throws: ``RedlockError`` with the code `invalidArgument`, like all throwing functions of this type.
     init(every period: Duration, offset: Duration) throws(RedlockError) {
         guard Self.periods.contains(period) else {

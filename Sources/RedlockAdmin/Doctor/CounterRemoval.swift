@@ -17,7 +17,7 @@ package struct CounterRemoval: Sendable {
     /// The minimum age of a counter that is deleted, by the node's own clock. The node limits ``cutoff`` to its current
     /// time minus this age.
     package var age: Nanoseconds
-    /// The key space of each partition. Only counters of locks with the key space's prefix are deleted.
+    /// The key prefix and hash tag (if any) of each partition. Only counters of locks with this prefix are deleted.
     package var keySpaces = [KeySpace()]
     /// Whether this is a dry run, which counts the counters but changes nothing.
     package var isDry = false
@@ -31,7 +31,8 @@ package struct CounterRemoval: Sendable {
 
     /// The result of the removal on one node.
     package struct Report: Hashable, Sendable {
-        /// The node's low-water mark after the removal. A dry run reports the value that a real run would set.
+        /// The node's low-water mark (the lower bound for new fencing tokens) after the removal. A dry run reports the
+        /// value that a real run would set.
         package var lowWaterMark: Int64 = 0
         package var counters: Int64 = 0
         package var deleted: Int64 = 0
@@ -107,8 +108,8 @@ package struct CounterRemoval: Sendable {
         if case let common = KeySpace().lowWaterMark, !keys.isOnCluster, keys.lowWaterMark != common {
             try runScript(on: [common], cutoff: cutoff, connection: &connection, report: &report)
             guard report.failure == nil else { return }
-            // Lower the cutoff, so that the next script call deletes no counter that is above the common low-water
-            // mark.
+            // Delete only counters up to the common low-water mark. The mark stands in for a deleted counter, so
+            // deleting a higher counter could let fencing tokens go backwards.
             cutoff = min(cutoff, report.lowWaterMark)
         }
         let counters = page.filter { Self.isCounter($0, of: keys) }

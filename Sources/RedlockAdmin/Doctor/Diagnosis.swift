@@ -19,6 +19,8 @@ package struct Diagnosis: Sendable {
     /// The addresses of the nodes that can vote. If several addresses lead to one server, only the first is included.
     package var voters: [String]
 
+    /// Derives the findings from the nodes' reports, and determines which nodes can vote.
+    ///
     /// - Parameter lists: See ``Quorum/init(nodes:lists:)``.
     package init(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet] = []) {
         self.reports = reports
@@ -43,8 +45,7 @@ package struct Diagnosis: Sendable {
         findings += SetFindings.sameServer(reports)
         findings += SetFindings.shortQuarantine(expected)
         for (list, name) in zip(self.lists, lists.isEmpty ? [""] : [" of the old list", " of the new list"]) {
-            // Do not warn about a missing spare node if the only node is a Sentinel set or a cluster. Such a node has
-            // its own spare servers.
+            // Skip the "only one node" finding if that node is a Sentinel set or a cluster, which has its own failover.
             if list.count == 1, list.allSatisfy({ votingNodes.contains($0) && reports[$0].server?.topology != nil }) {
                 continue
             }
@@ -88,7 +89,7 @@ package struct Diagnosis: Sendable {
             let few = voting == 0 ? "none can vote" : "only \(voting) can vote"
             return "\(set): \(few), so nobody can acquire a lock"
         }
-        // Report no fault tolerance for a single node, because that depends on the node's replicas.
+        // For a single node, omit the number of tolerated failures: it depends on the node's replicas.
         guard reports.count > 1 else { return set }
         let tolerates =
             "tolerates \(tolerates == 0 ? "no failure" : tolerates == 1 ? "1 failure" : "\(tolerates) failures")"

@@ -18,6 +18,8 @@ package final class Examination: Sendable {
     private let timeout: Nanoseconds
     private let makeTransport: TransportMaker
 
+    /// Parses the nodes' URLs. No node is contacted until ``run(_:)``.
+    ///
     /// - Parameters:
     ///   - tls: The TLS files for all nodes.
     ///   - key: A key that no client uses, on which the permissions are tested.

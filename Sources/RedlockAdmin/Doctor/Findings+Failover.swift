@@ -65,8 +65,8 @@ extension NodeFindings {
     /// Returns the shortest TTL with which a lease survives the outage.
     ///
     /// The lease must last 7 s longer than the outage: its last renewal may be 5 s before the outage, and the reconnect
-    /// may take 2 s. A lease can use only 89 % of its TTL, because the loss margin and the clock drift allowance are
-    /// subtracted.
+    /// may take 2 s. Only 89 % of the TTL is usable: the holder is told to stop 10 % early, and 1 % is set aside for
+    /// clock drift.
     private static func shortestTTL(surviving outage: Nanoseconds) -> Nanoseconds {
         (outage + .seconds(7)) / 89 * 100
     }

@@ -31,8 +31,8 @@ extension NodeFindings {
         ]
     }
 
-    /// Reports the quarantine that a new client would apply to this node. Also reports if clients cannot read the
-    /// server info that they need to detect data loss.
+    /// Reports a node that a newly connected client would quarantine because it may have lost data. Also reports if
+    /// clients cannot read the server info that they need to detect data loss.
     package static func quarantine(_ server: ServerReport, expected: Expectations) -> [Finding] {
         // Skip replicas and Sentinels: they cannot be nodes at all, and another finding reports that.
         guard expected.policy.quarantines, server.isReplica != true, server.mode != .sentinel else {
@@ -49,8 +49,9 @@ extension NodeFindings {
         var findings: [Finding] = []
         if let quarantine = server.quarantine, quarantine.reason != .recovering {
             let left = server.quarantineLeft.secondsText
-            // For a new server, omit the advice to start the quarantine by taking a lock. The operator may be about to
-            // move a node's address to this server, which is safe only if the server has never granted a lock.
+            // The usual advice is to take any lock, which starts the quarantine. Omit it for a new server: the operator
+            // may be about to move a node's address to this server, which is safe only if the server has never granted
+            // a lock.
             let isNew = quarantine.reason == .dataLoss(.firstUse)
             findings.append(
                 Finding(

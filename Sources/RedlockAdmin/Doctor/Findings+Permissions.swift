@@ -34,8 +34,8 @@ extension NodeFindings {
         return findings
     }
 
-    /// Reports a node that grants plain locks, but rejects the additional keys of a fenced lock with CROSSSLOT or
-    /// NOPERM. Other findings cover other errors.
+    /// Reports a node that grants plain locks, but rejects the extra keys that fencing tokens need. Only the errors
+    /// CROSSSLOT and NOPERM are reported here.
     static func fencing(_ server: ServerReport) -> [Finding] {
         guard let error = server.fencingError,
             !server.missingPermissions.contains(where: { $0.permission.need == .vote })

@@ -7,7 +7,8 @@ extension NodeFindings {
         let timeout = expected.policy.nodeTimeout
         let longestAttempt = min(expected.policy.lateReplyTimeout, expected.policy.longestAttempt)
         let change = "Use a node that is closer or less busy. On Redis, SLOWLOG GET shows slow commands."
-        // An attempt may need two round trips: one for the primary check, and one to set the key.
+        // Acquiring may need two round trips: one to confirm that the server is still the primary, and one to set the
+        // key.
         if trip.median * 2 >= longestAttempt {
             findings.append(
                 Finding(

@@ -38,6 +38,8 @@ package struct KeySearch: Sendable {
         case ownLocksAndJobs
     }
 
+    /// Creates a search for the resource names that begin with `prefix`.
+    ///
     /// - Parameters:
     ///   - keySpaces: The key space of each partition.
     ///   - prefix: The prefix of the resource names to find.
@@ -75,7 +77,7 @@ package struct KeySearch: Sendable {
         let deadline = BootClock.nanoseconds + timeLimit.count
         let (results, finished) = AsyncStream<(Int, NodeResult)>.makeStream()
         for (node, address) in addresses.enumerated() {
-            // Extend the deadline by two dial timeouts, because the search of a SQL server connects twice.
+            // Add two connect timeouts to the deadline, because searching a SQL server opens two connections.
             let end = deadline + 2 * address.store.capabilities.shortestDialTimeout.count
             try startThread { finished.yield((node, search(address, until: end))) }
         }
@@ -161,8 +163,8 @@ package struct KeySearch: Sendable {
         return result
     }
 
-    /// Removes the application's own keys from a `SCAN` page if the selection is `ownLocksAndJobs`. Unreadable keys are
-    /// kept.
+    /// Filters a `SCAN` page down to this library's keys, if the selection is `ownLocksAndJobs`. A key whose value
+    /// cannot be read stays in the result.
     private func withoutForeign(_ keys: [[UInt8]], on connection: inout BlockingConnection) throws(ProbeFailure)
         -> [[UInt8]]
     {

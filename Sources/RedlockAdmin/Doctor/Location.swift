@@ -2,7 +2,8 @@ package import RedlockCore
 package import RedlockIO
 package import RedlockRedis
 
-/// The server that stores the keys of one partition of a Redis node.
+/// The Redis server that stores a node's keys. On a cluster, the locks are divided into partitions, and each partition
+/// has its own location.
 package struct Location: Sendable {
     package let server: NodeAddress
     package let keys: KeySpace

@@ -141,21 +141,22 @@ package struct ServerReport: Sendable {
     package var access: Access?
     /// The error with which the server rejected a test `SET`, unless the cause was a missing permission.
     package var refusal: String?
-    /// The node's quarantine, as a job would see it if its client connected now. The value also covers the recovery
-    /// period that follows the quarantine, in which the node's grant counts only if all nodes grant. Nil once both
-    /// periods have ended.
+    /// The period in which a newly connected client would distrust this node for jobs, after a possible data loss.
+    /// First comes the quarantine, in which the node grants nothing. Then comes the recovery period, in which its grant
+    /// counts only if all nodes grant. Nil once both have ended.
     package var quarantine: Quarantine?
-    /// The missing permission that prevents clients from detecting server restarts; nil if there is none. Without the
-    /// permission, clients refuse to use the node, unless their quarantine is off.
+    /// The permission that the user lacks for detecting server restarts; nil if nothing is missing. Clients that have
+    /// the quarantine enabled refuse to use the node until the permission is granted.
     package var missingPermission: String?
-    /// Whether the server has a valid, up-to-date ``DataLossMarker``. If not, a quarantine begins when the first client
-    /// connects. A marker becomes out of date when the server may have lost writes (see ``ServerInfo/incarnation``).
+    /// Whether the server has a valid ``DataLossMarker``, the key in which clients record its last data loss. If not, a
+    /// quarantine begins when the first client connects. A marker becomes invalid when the server may have lost writes
+    /// (see ``ServerInfo/incarnation``).
     package var hasMarker = false
     /// The remaining time of the quarantine.
     package var quarantineLeft = Nanoseconds.zero
     /// The details of the TLS connection; nil for a connection without TLS.
     package var security: Security?
-    /// A message that names the parts of ``ServerInfo`` that the server hides from clients, and the reason.
+    /// A message that says which ``ServerInfo`` fields clients cannot read from this server, and why.
     package var hidden: String?
 
     package init() {}

@@ -39,6 +39,8 @@ enum Probe {
         return report
     }
 
+    /// Queries one Redis server. After a failure, checks whether the URL and the server disagree about using TLS.
+    ///
     /// - Parameters:
     ///   - key: A key that no client uses, on which the permissions are tested.
     ///   - deadline: A time on ``BootClock``. Applies to everything except the host name lookup.

@@ -5,6 +5,8 @@ import RedlockRedis
 // decided exactly as in a client.
 
 extension ServerReport {
+    /// Builds the report from a Redis server's raw replies.
+    ///
     /// - Parameter policy: The policy of the lock's clients.
     package init(_ answers: NodeAnswers, policy: Policy) {
         self.init()
@@ -36,7 +38,8 @@ extension ServerReport {
         mode = info.mode.flatMap { Mode(rawValue: String($0)) }
         isReplica = info["role"].map { $0 == "slave" || $0 == "replica" }
         replicas = info.number("connected_slaves")
-        // Some managed services report a fake replica count. They can be recognized by the missing replication ID.
+        // Distrust the replica count if INFO has neither a replication ID nor a replica entry. Some managed services
+        // omit both, and report a fake count.
         hidesReplicas = replicas == nil || info["master_replid"] == nil && info["slave0"] == nil
         needsReplicas = info["min_slaves_good_slaves"] != nil
         runID = info["run_id"].map { InfoText.printable($0) }

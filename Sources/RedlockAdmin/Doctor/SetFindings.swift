@@ -43,8 +43,9 @@ enum SetFindings {
         ]
     }
 
-    /// Reports nodes that are in quarantine or in the recovery period that follows. Called only when another node
-    /// cannot vote. For a new job, a recovering node's grant counts only if all nodes grant, which is then impossible.
+    /// Reports nodes whose vote does not count for new jobs, because they may have lost data recently. Until such a
+    /// node has recovered, its grant counts only if all nodes grant. Call this only when another node cannot vote, so
+    /// that a unanimous grant is impossible.
     static func recovering(_ reports: [NodeReport], expected: Expectations) -> [Finding] {
         reports.filter { $0.server?.quarantine != nil }.map { report in
             Finding(
@@ -74,7 +75,7 @@ enum SetFindings {
         ]
     }
 
-    /// Reports that too few nodes can vote for a quorum, or that there is no spare node.
+    /// Reports that too few nodes can vote for a quorum, or that one more node failure would leave too few.
     ///
     /// - Parameter list: Text that names the node list after the word "nodes", such as " of the old list"; empty if
     ///   there is only one list.

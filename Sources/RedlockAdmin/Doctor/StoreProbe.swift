@@ -84,6 +84,8 @@ extension Probe {
 }
 
 extension ServerReport {
+    /// Builds the report from the handshake and clock readings of a SQL or etcd node.
+    ///
     /// - Parameter policy: The policy of the lock's clients.
     init(_ answers: StoreAnswers, policy: Policy) {
         self.init()

@@ -2,7 +2,8 @@ import Redlock
 import RedlockCommandSupport
 import RedlockPlatform
 
-/// Implements `redlock acquire`, which either prints a ticket and succeeds, or fails and leaves no lock behind.
+/// Implements `redlock acquire`. On success, prints a ticket: a string with which a later process can extend or release
+/// the lock. On failure, leaves no lock behind.
 @MainThread
 final class Acquisition {
     /// The polling interval while standard output is a full pipe and cannot be written to.

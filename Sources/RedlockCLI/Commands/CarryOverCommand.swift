@@ -20,7 +20,7 @@ enum CarryOverCommand {
             """,
         run: { try await run($0) })
 
-    /// The maximum number of keys that the search returns. `searchTime` is the time limit of the search.
+    /// The maximum number of keys that the scan of the nodes returns.
     private static let limit = 1_000_000
     private static let searchTime = Duration.seconds(600)
     /// The number of keys copied in one batch. A node that syncs each write to disk must finish a batch within the

@@ -59,7 +59,8 @@ enum InitCommand {
         return true
     }
 
-    /// Declares each node empty in its data-loss marker, so that the node grants locks without a quarantine.
+    /// Marks each node as new, so that it grants locks at once. Without this marker, clients assume that an empty node
+    /// may have lost its data, and wait for a quarantine.
     ///
     /// This is safe only for new nodes, so nothing is written if any node is unreachable or already has a marker. If
     /// one node has been used, the others may be empty only because they have lost their locks.
@@ -70,8 +71,9 @@ enum InitCommand {
             }
         }
         let isComplete = nodes.count == addresses.count
-        // Check whether the nodes are already initialized. On a SQL node, any data-loss marker is enough, because
-        // database migrations may run `init` repeatedly. Other nodes must have the marker that `init` writes.
+        // Check whether the nodes are already initialized: each must have the "declared empty" marker that `init`
+        // writes. On a SQL node, a marker written by a client counts too, because database migrations may run `init`
+        // again while the node is in use.
         let arePrepared = nodes.allSatisfy { address, editors in
             editors.allSatisfy {
                 address.hasTable ? $0.serverInfo.marker != nil : $0.serverInfo.ownMarker?.cause == .declaredEmpty

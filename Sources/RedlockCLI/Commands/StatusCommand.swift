@@ -68,8 +68,8 @@ enum StatusCommand {
             return (statuses.compactMap(runs) + [statuses.text]).joined(separator: "\n\n")
         }
 
-        /// Describes the runs of the resource's job. If there is no job record, returns nil. The exception is a free
-        /// lock that is shown alone: then the text reports the missing record.
+        /// Describes the runs of the resource's job; nil if there is no job record. If the user asked about just one
+        /// resource and its lock is free, a missing record is reported as "no job record" instead.
         private func runs(of status: LockStatus) -> String? {
             guard let job = jobs[status.resource], job != nil || status.state == .free && statuses.count == 1 else {
                 return nil

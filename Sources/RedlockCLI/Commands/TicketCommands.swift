@@ -10,8 +10,8 @@ enum TicketCommands {
         "acquire", operands: "RESOURCE", summary: "acquires a lock for later steps, and prints its ticket",
         options: [
             Option("fencing", help: "add a fencing token to the ticket (`cut -d. -f4`)"),
-            // This option ignores REDLOCK_TTL, which is meant for locks that are renewed automatically. A ticket's lock
-            // is not renewed, so with that TTL it would expire in the middle of a script's step.
+            // This option ignores REDLOCK_TTL, which is usually short because it is meant for automatically renewed
+            // locks. `redlock acquire` does not renew, so its lock could expire in the middle of a script's step.
             Option("ttl", value: .text("TIME"), help: "how long the lock lasts (1h)"),
         ] + options(["wait", "nonblock", "conflict-exit-code"]),
         notes: """
@@ -112,8 +112,9 @@ enum TicketCommands {
             throw UsageError("invalid ticket; expected the output of `redlock acquire`")
         }
         var configuration = try ClientOptions.configuration(arguments)
-        // Raise the shortest quarantine to give slow connections more time, because this setting also limits how long
-        // an attempt may take. A longer quarantine delays only new locks, so it does not delay `extend` or `release`.
+        // Give slow connections more time. An attempt must finish within the shortest quarantine (the wait after a node
+        // loses data), so raise that setting. This does not delay `extend` or `release`, because a quarantine blocks
+        // only new locks.
         configuration.automaticQuarantine.shortest = configuration.automaticQuarantine.job
         if !arguments.has("connect-timeout") { configuration.connectTimeout = connectTimeout }
         let prefix = ticket.keyPrefix

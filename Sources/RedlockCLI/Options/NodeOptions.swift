@@ -38,7 +38,8 @@ enum NodeOptions {
         return configuration
     }
 
-    /// Returns the key space of each partition, as set by `--key-prefix` and `--partitions`.
+    /// Returns the layout of the Redis key names (prefix and cluster hash tag) for each partition, as set by
+    /// `--key-prefix` and `--partitions`.
     static func keySpaces(_ arguments: Arguments) throws(UsageError) -> [KeySpace] {
         let configuration = try configuration(arguments)
         return Partition.all(configuration.partitions).map {

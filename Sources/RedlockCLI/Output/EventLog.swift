@@ -28,11 +28,11 @@ struct EventLog: Sendable {
     private let wait: Locked<Wait>
     /// Whether the most recent lock was lost. If so, a failure to release that lock is not worth a warning.
     private let isLost = Locked(false)
-    /// The lease ID of the failed run attempt that was printed last. Used to avoid printing the same failure twice.
+    /// Identifies the most recently printed job failure by its lease ID, to avoid printing the same failure twice.
     private let lastFailure = Locked<String?>(nil)
     private let renewals = Locked(RenewalNotice())
 
-    /// - Parameter isEndless: Whether the program waits for the lock indefinitely.
+    /// Creates a log. Pass `isEndless` if the program waits for the lock indefinitely (`--forever`).
     init(format: Format, isEndless: Bool = false) {
         self.format = format
         wait = Locked(Wait(notice: WaitNotice(isEndless: isEndless)))
@@ -178,8 +178,8 @@ extension EventLog {
     func watchRenewals(ttl: Duration, maximumHold: Duration?) async {
         let start = ContinuousClock.now
         while format == .quiet, !Task.isCancelled {
-            // The lease is not renewed during the last TTL of the maximum hold time, so stop checking for overdue
-            // renewals then.
+            // Stop checking one TTL before the `--max-hold` limit. Renewals end there on purpose, and would be reported
+            // as overdue.
             if let maximumHold, .now - start >= maximumHold - ttl { return }
             if let line = renewals.withLock({ $0.lineIfOverdue(ttl: ttl, at: .now) }) {
                 Console.complain("redlock: \(line)")

@@ -2,8 +2,8 @@ import Redlock
 
 /// Decides when to tell the user why the program is still waiting for a lock.
 struct WaitNotice: Sendable {
-    /// The delay before a missing quorum is reported. The delay avoids a needless message about quarantined nodes,
-    /// because a retry may show that another client holds the lock anyway.
+    /// The delay before the user is told that too few nodes are available. A retry during this time may show that
+    /// another client holds the lock anyway, which makes a message about the nodes unnecessary.
     private static let outageNoticeDelay = Duration.milliseconds(400)
     /// The minimum interval between two "waiting" messages that give different causes. A message with the same cause is
     /// repeated only after `repetition`.

@@ -56,8 +56,8 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         var signal: ReceivedSignal?
     }
 
-    /// The longest single wait of the loop while a task is sleeping. The kernel's timeout does not advance while the
-    /// machine is suspended, so one long wait could wake the task far too late.
+    /// The maximum time that the event loop blocks while a timer is pending. The kernel's timeout does not advance
+    /// while the machine is suspended, so with one long wait the timer could fire far too late.
     private static let longestWait = Duration.seconds(1)
 
     private let state = Locked(State())

@@ -34,8 +34,8 @@ struct ProcessStart: Sendable {
         signal(SIGPIPE, SIG_IGN)
         signal(SIGXFSZ, SIG_IGN)
         unsafe pthread_sigmask(SIG_BLOCK, &awaited, nil)
-        // Install handlers that terminate the program. They run only during a write of output, when these signals are
-        // unblocked. This lets a signal end the program even if the write hangs forever.
+        // Install handlers that terminate the program, so that Ctrl-C or SIGTERM works even if a write to standard
+        // output or error hangs. The handlers run only during such a write; at other times the signals are blocked.
         for number in Self.forwarded where number != SIGWINCH && inherited.takes(number) { cprocess_end_on(number) }
         // Block the signals that would suspend this program in the background, because it must keep running while the
         // command runs. SIGTTOU is sent when the program hands the terminal over. SIGTTIN is sent to the whole process

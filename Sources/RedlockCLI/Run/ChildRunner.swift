@@ -139,8 +139,8 @@ extension ChildRunner {
             guard let run else { return _ = ProcessStart.stop(withGroup: false) }
             if run.exit != nil { run.jobControl.askCommandToSuspend() } else { run.jobControl.suspendWithOrphans() }
         default:
-            // The supervisor must learn of the command's exit before it handles a key such as Ctrl-C. If both signals
-            // are pending, the kernel delivers the key's signal before SIGCHLD. So check for an exit now.
+            // Before handling Ctrl-C or Ctrl-\, check whether the command has exited, because the supervisor treats the
+            // key press differently then. SIGCHLD may still be pending: the kernel delivers SIGINT and SIGQUIT first.
             if signal.isKey { reap() }
             handle(.received(.init(number: signal.number, isFromTerminal: terminal.hasSent(signal))))
         }
@@ -162,8 +162,8 @@ extension ChildRunner {
     }
 
     private func commandExited(_ exit: Exit, in run: Run) {
-        // Reap again: the earlier `reapOthers` call stopped when it reached the command, so it may have missed other
-        // exited children.
+        // Reap any other exited children, so that their zombies do not count as running work. The earlier `reapOthers`
+        // call may have missed some, because it stops when it finds the exited command.
         ChildProcess.reapOthers(than: nil)
         handle(.exited(exit, leaving: run.descendants.remains, hadTerminal: terminal.belongs(to: run.command.id)))
         terminal.takeBack(from: run.command.id)
@@ -173,9 +173,9 @@ extension ChildRunner {
 
     private func check() {
         guard let remains = run?.descendants.remains else { return }
-        // Handle pending signals first, so that killed descendants are not mistaken for finished ones. A service
-        // manager signals all processes at once, so descendants can die before this program has handled the same
-        // signal.
+        // Handle pending signals before reporting which processes are left. systemd sends SIGTERM to all processes at
+        // once, so descendants can die while our own SIGTERM is still pending. They would then seem to have finished
+        // their work.
         MainLoop.shared.takePendingSignals()
         handle(.checked(remains))
     }

@@ -48,8 +48,8 @@ final class Descendants {
     private let inheritedChildren = Set(Descendants.all().filter { $0.parent == getpid() }.map(\.id))
 
     private let adoptsOrphans = cprocess_adopt_orphans()
-    /// The pipe that distinguishes daemons from background work. If it could not be created, no descendant is treated
-    /// as a daemon.
+    /// A pipe that all descendants inherit, used to recognize daemons: they close it, while background work keeps it
+    /// open. Nil if the pipe could not be created; no descendant is then treated as a daemon.
     private let pipe = InheritedPipe()
     /// The processes that have already been sent SIGTERM. Many programs abort their work on a second SIGTERM.
     private var terminated: Set<pid_t> = []
@@ -103,6 +103,8 @@ final class Descendants {
         return members { _ in true }.filter { !$0.hasEnded }.map(\.id)
     }
 
+    /// Sends a signal to the given processes.
+    ///
     /// - Throws: `notPermitted` if a recipient runs as another user and this program lacks permission to signal it.
     func signal(_ number: Int32, to recipients: Supervisor.Recipients) throws(ChildProcess.SignalFailure) {
         switch recipients {
@@ -129,9 +131,8 @@ final class Descendants {
 
     /// Signals the command's process group and all descendants outside that group.
     private func signalAll(_ number: Int32) throws(ChildProcess.SignalFailure) {
-        // A nested `redlock` passes signals on, so skip the processes that would otherwise get the signal twice. For
-        // SIGTERM, these are its direct children. For signals that suspend or continue, they are all of its
-        // descendants.
+        // Avoid signalling a process twice. If a descendant is itself a `redlock`, it forwards SIGTERM to its direct
+        // children, and suspends or continues all of its descendants. So skip those processes here.
         let name = Member("self")?.name
         var recipients = members { $0.name == name && ![SIGTERM, SIGKILL].contains(number) }
         if number == SIGTERM {

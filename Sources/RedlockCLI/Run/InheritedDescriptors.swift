@@ -12,7 +12,8 @@ struct InheritedDescriptors: Sendable {
     private static let searchLimit: Int32 = 1_024
 
     private let numbers: [Int32]
-    /// The input descriptors that may carry data. Inputs that were already empty and closed at startup are excluded.
+    /// The input descriptors from which the command may read data. Excludes character devices such as terminals and
+    /// /dev/null, empty read-only files, and pipes that were empty and had no writer at startup.
     private let inputs: [Int32]
 
     /// Records the inherited descriptors. Must run before any connection is opened.

@@ -8,15 +8,14 @@ import RedlockPlatform
 /// them if enough of the lease is left, and otherwise kills them.
 @MainThread
 final class JobControl {
-    /// The time that processes get to suspend themselves after SIGTSTP, before they are sent SIGSTOP. A nested
-    /// `redlock run` uses half the time of the outer one, so that it can suspend its descendants before it is stopped
-    /// itself.
+    /// The time that processes get to suspend themselves after SIGTSTP, before they are sent SIGSTOP. The time is
+    /// halved for each level of nested `redlock run`, so that the inner one finishes before the outer one stops it.
     private static let stopTime = Duration.milliseconds(800 >> HeldLocks.inherited.depth)
 
     private let descendants: Descendants
     private let terminal: ControllingTerminal
-    /// Whether the lease has less time left than the grace period, so that the command must be killed at once. Always
-    /// false if `--grace` allows the command to outlast the lock.
+    /// Whether the lease expires too soon for the usual delay between SIGTERM and SIGKILL (`--grace`). If so, the
+    /// command must be killed at once. Always false if `--grace` allows the command to outlast the lock.
     private let isOutOfTime: () -> Bool
     private let kill: () -> Void
     /// Whether this program has received SIGTSTP and is waiting for the command to suspend.
@@ -55,23 +54,22 @@ final class JobControl {
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
         if wantsTerminal, terminal.isInForeground { return terminal.give(to: group) }
         let hasTerminal = terminal.belongs(to: group)
-        // If someone suspended the command by hand with SIGSTOP, this program keeps running and holds the lock, because
-        // the work is unfinished. But a SIGSTOP in the foreground counts as shell job control, because some programs
-        // handle Ctrl-Z by sending themselves SIGSTOP.
+        // Suspend this program too only if shell job control suspended the command. After a manual `kill -STOP`, keep
+        // running and renewing the lock. SIGSTOP does count as job control if the command is in the foreground, because
+        // some programs handle Ctrl-Z by sending themselves SIGSTOP.
         let isJobControl = wantsTerminal || signal == SIGTSTP || hasTerminal
         guard terminal.exists || isSuspendWanted, isJobControl else { return }
         isSuspendWanted = false
         guard suspendDescendants() else { return }
         terminal.takeBack(from: group)
-        // If the command needs the terminal, a nested `redlock run` has to ask the outer one for it. To ask, it
-        // suspends its own process group with SIGTTIN or SIGTTOU, whichever suspended the command.
+        // If this program runs under another `redlock run`, only that outer process can hand over the terminal. To
+        // request it, suspend our process group with the same SIGTTIN or SIGTTOU that suspended the command.
         let asksOuter = wantsTerminal && HeldLocks.inherited.depth > 0
         let hasStopped = ProcessStart.stop(withGroup: hasTerminal || asksOuter, by: asksOuter ? signal : SIGTSTP)
         killIfOutOfTime()
         if hasTerminal { terminal.give(to: group) }
-        // Continue the descendants, unless the command still cannot get the terminal that it needs: the kernel would
-        // only suspend it again. That happens when no shell controls this program. The attempt to suspend this program
-        // has then failed, and the program is still in the background.
+        // Resume the descendants, with one exception: the command needs the terminal, but no shell can move this
+        // program to the foreground (`hasStopped` is false). The kernel would just suspend the command again.
         if hasStopped || !wantsTerminal { try? descendants.signal(SIGCONT, to: .all) }
     }
 
@@ -88,8 +86,8 @@ final class JobControl {
     /// exited or were killed.
     private func suspendDescendants() -> Bool {
         do {
-            // Send SIGTSTP before SIGSTOP, because a descendant such as an inner `redlock run` may first have to
-            // suspend another process group.
+            // Send SIGTSTP first because, unlike SIGSTOP, it can be caught. A descendant such as a nested `redlock run`
+            // needs that chance to suspend its own children.
             try descendants.signal(SIGTSTP, to: .all)
             // This wait blocks the main thread, which therefore cannot react to a lost lock. So stop waiting before the
             // lock expires.

@@ -11,11 +11,11 @@ extension RunCommand {
     /// The environment variables with the name of the run and the number of the attempt.
     nonisolated static let runVariable = "REDLOCK_RUN"
     private static let attemptVariable = "REDLOCK_ATTEMPT"
-    /// The minimum wait for the lock, even with `--nonblock`. A held lock does not prove that the run is in progress.
-    /// The wait gives the holder time to finish reading the job's record, or to record which run it is working on.
+    /// The minimum wait for a job's lock, even with `--nonblock`. Another process may hold the lock only briefly, to
+    /// check whether the run is done. This wait lets that process release the lock, or record which run it has started.
     private static let shortestWait = Duration.seconds(1)
-    /// With `--once`, the number of checks during one wait for the lock. Each check asks whether another process is
-    /// working on the run. A single check could miss that process during an outage, or between two of its attempts.
+    /// How many times during one wait for the lock `--once` checks whether another process is working on the same run.
+    /// If one is, the wait restarts. A single check could miss that process during an outage, or between its attempts.
     private static let looksPerWait = 3
     private static let delayAfterLook = Duration.milliseconds(100)
 

@@ -119,8 +119,8 @@ struct RunCommand {
 
     /// Releases the lock. Returns the error if the lease was lost while the command ran, otherwise nil.
     private func release(_ lease: Lease, after verdict: Verdict) async -> RedlockError? {
-        // Make the release respect the minimum hold time (`--at-least`). Despite its name, `beginWork` can be called
-        // after the work, because it affects only the release.
+        // Activate the minimum hold time (`--at-least`). Despite its name, `beginWork` can be called after the command
+        // has finished, as long as it comes before the release.
         lease.beginWork(options.kind)
         let watch = options.minimumHold != nil ? watchRelease(exit: verdict.exit) : nil
         defer { watch?.cancel() }
@@ -138,8 +138,8 @@ struct RunCommand {
             .lost, "the lease expired or nearly expired while the command was suspended", resource: options.resource)
     }
 
-    /// Starts a task that watches the final write to the nodes, which stores the minimum hold (`--at-least`) or the
-    /// run's result.
+    /// Starts a watchdog task for the last write to the nodes after the command has ended. That write stores the run's
+    /// result, or keeps the lock held for the rest of `--at-least`.
     ///
     /// If the write is slow, the task prints a warning. If a signal has asked this program to stop, the task
     /// terminates the program with status `exit` instead of waiting longer.

@@ -105,8 +105,8 @@ struct RunOptions: Sendable {
         conflictExitCode = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
         configuration.maximumHold = try arguments.time("max-hold", Self.holdLimits)
-        // The client reports a lease as lost shortly before the lock expires, and `margin` is the time that is then
-        // left. The grace period defaults to `margin`, so that the command is killed by the time the lock expires.
+        // If the lock cannot be renewed, the client reports it as lost `margin` before it expires. Use that time as the
+        // default delay between SIGTERM and SIGKILL, so that the command is killed by the time the lock expires.
         let margin = min(ttl, configuration.maximumHold ?? ttl) / 10
         let grace = try arguments.time("grace") ?? margin
         configuration.fencing = arguments.has("fencing")
@@ -124,8 +124,8 @@ struct RunOptions: Sendable {
                 "--conflict-exit-code 0 cannot be combined with --once, where exit code 0 means that the run is done; use another code"
             )
         }
-        // Whether exit code 0 will mark a job's run as done. This process may record that result itself, or an outer
-        // `redlock run` may record it.
+        // Whether a success is stored on the nodes, which marks the run as done. True with `--once`, `--every` or
+        // `--schedule`, including when an outer `redlock run` has one of these options.
         let isRecorded = once != nil || environmentVariable(RunCommand.runVariable) != nil
         rules = Supervisor.Rules(
             grace: grace, isLeader: isForever, releasesAtExit: arguments.has("release-at-exit"),

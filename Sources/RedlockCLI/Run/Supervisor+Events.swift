@@ -4,11 +4,12 @@ import RedlockPlatform
 
 extension Supervisor {
     struct Rules: Sendable {
-        /// The grace period between SIGTERM and SIGKILL. If a signal requested the stop, this limit does not apply.
+        /// The delay between SIGTERM and SIGKILL after the lock is lost, or after a `--forever` command exits by
+        /// itself. A SIGTERM that is only forwarded does not start this timer.
         var grace: Duration
         /// `--forever`: the command is a leader, a service that runs for as long as it holds the lock. When a leader
-        /// exits, its descendants are terminated. Otherwise the lock would stay held for them, which would hide the
-        /// leader's crash.
+        /// exits, its descendants are terminated. Otherwise the workers of a crashed leader would keep the lock held,
+        /// and no other machine could take over.
         var isLeader = false
         /// `--release-at-exit`: the lock is released when the command exits, even if descendants are still running.
         var releasesAtExit = false
@@ -44,7 +45,8 @@ extension Supervisor {
         /// periodically after the command has exited.
         case checked(Remains)
         case lockLost
-        /// The command is suspended, and too little of the lease is left for a grace period.
+        /// The command is suspended, and the lease expires too soon for a graceful stop. All processes must be killed
+        /// now.
         case outOfTime
     }
 
@@ -57,8 +59,8 @@ extension Supervisor {
         case terminateAll
         case killAll
         case check(at: ContinuousClock.Instant)
-        /// Remember this terminal key (Ctrl-C or Ctrl-\). At the end, the program terminates itself with the key's
-        /// signal, regardless of the command's result.
+        /// Remember that Ctrl-C or Ctrl-\ was pressed. This program then ends by killing itself with SIGINT or SIGQUIT,
+        /// regardless of the command's result.
         case keep(TerminalKey)
         case report(Delay)
     }

@@ -22,8 +22,7 @@ struct Supervisor {
         case done(Verdict)
     }
 
-    /// The delay before a message reports that the program is still waiting for the command to stop or for descendants
-    /// to exit.
+    /// How long to wait for the command or its descendants to exit before printing a "waiting" message.
     static let noticeDelay = Duration.seconds(3)
     /// The time that descendants get to exit by themselves after the command has exited. Helpers such as `tee` exit as
     /// soon as their input is closed.
@@ -101,8 +100,8 @@ extension Supervisor {
     private mutating func receive(_ signal: Signal, at now: ContinuousClock.Instant) -> [Action] {
         let forward = Action.forward(signal.number, to: recipients(of: signal))
         guard signal.number != SIGWINCH else { return needsLock ? [forward] : [] }
-        // If no command is running to handle a key such as Ctrl-C, this program must later terminate itself with the
-        // key's signal. The `keep` action records the key for that purpose.
+        // Prepare the action that remembers a press of Ctrl-C or Ctrl-\. It is used if no command is running to handle
+        // the signal. This program then ends by killing itself with that signal.
         let keep: [Action] = signal.isKey ? [.keep(TerminalKey(number: signal.number, missedThisGroup: false))] : []
         received.insert(signal)
         switch phase {
@@ -170,8 +169,8 @@ extension Supervisor {
         case .running: return true
         case .draining(let exit, let remains, _):
             if rules.isLeader || isLockLost || stopRequest != nil { return true }
-            // Normally the lock is not held for daemons. After a failed command it is, because the workers of a crashed
-            // command can look like daemons.
+            // If only daemons are left and the command succeeded, the lock can be released. If the command failed, keep
+            // the lock, because the workers of a crashed command can look like daemons.
             return !rules.releasesAtExit && (remains == .work || exit != .code(0))
         }
     }
@@ -188,8 +187,8 @@ extension Supervisor {
             phase = .done(verdict(for: exit))
             return []
         }
-        // Descendants normally get `settlingTime` to finish their work. Skip that wait if `--signal-all` has already
-        // sent them the stop signal: an exit during the wait would look like finished work.
+        // Give descendants `settlingTime` to exit by themselves, which counts as finishing their work. Skip this wait
+        // if `--signal-all` has already signalled them, because their exit may then mean that they were interrupted.
         let wereSignalled = rules.signalsAll && stopRequest != nil
         guard wereSignalled || exitTime + Self.settlingTime <= now else { return [] }
         if let stopRequest {
@@ -197,8 +196,8 @@ extension Supervisor {
             return [.terminateOrphans]
         }
         guard rules.isLeader else { return remains == .daemons ? [.terminateOrphans] : [] }
-        // The leader has exited, and its descendants are about to be terminated. Nobody requested this, so report a
-        // failure. Use exit code 128 + SIGTERM, because systemd treats a real death by SIGTERM as a clean stop.
+        // The `--forever` command has exited by itself, but left processes that must be terminated. Report a failure,
+        // with exit code 143 (128 + SIGTERM). Dying of SIGTERM would not do: systemd treats that as a clean stop.
         cutShortExit = .code(ExitCode.signal(SIGTERM))
         return beginGracePeriod(at: now)
     }

@@ -13,11 +13,12 @@ struct TerminalKey: Hashable, Sendable {
     @MainThread private(set) static var unhandled: TerminalKey?
 
     let number: Int32
-    /// Whether the key's signal went to the command's process group instead of this program's group. This happens when
-    /// the command is in the foreground.
+    /// Whether the terminal sent the signal only to the command's process group, and not to this program's group. This
+    /// happens when the command is in the foreground.
     let missedThisGroup: Bool
 
-    /// Remembers this key, so that the program dies of its signal instead of exiting. Only the first key is remembered.
+    /// Remembers this key press, so that the program later kills itself with SIGINT or SIGQUIT instead of exiting
+    /// normally. Only the first key press is remembered.
     @MainThread
     func keep() { Self.unhandled = Self.unhandled ?? self }
 

@@ -10,8 +10,8 @@ struct Attempt: Sendable {
     var number: UInt32 = 0
     /// Each attempt has a new owner ID. Otherwise a delayed release of one attempt could delete the key of the next.
     var ownerID = OwnerID.anonymous
-    /// The instant from which the validity is measured. It starts as ``askedAt``, and is moved earlier if our clock may
-    /// have missed time (a ``ClockGain``).
+    /// The instant from which the lease's validity is measured: normally ``askedAt``. If this machine's clock may have
+    /// stopped during the attempt (``ClockGain``), the instant is moved back by the missed time.
     var start = Instant.distantPast
     var askedAt = Instant.distantPast
     /// The nodes that may have the key, because they were sent a command that sets it.
@@ -22,7 +22,8 @@ struct Attempt: Sendable {
     /// Whether the attempt can now succeed only with the votes of nodes that have exceeded the node timeout.
     var isOverdue = false
 
-    /// The nodes that are known to have our key, including nodes that have not yet answered a ``TokenRaise``.
+    /// The nodes that are known to have our key. A node stays in this set while we wait for it to accept a higher
+    /// fencing token.
     var nodesWithKey: NodeSet { fencing?.nodesWithKey ?? tally.granted }
 
     /// Whether a quorum has set the key and, with fencing, accepted the token.

@@ -22,8 +22,8 @@ struct Fencing: Sendable {
     /// quorum.
     private(set) var token: Int64
     private(set) var highestCounter: Int64 = 0
-    /// The reported fencing counters that are near or above the largest timestamp. They are stored for comparison: such
-    /// a counter is plausible if enough nodes report a similar value.
+    /// The reported fencing counters that are too large, or almost too large, to be timestamps. Such a counter may be
+    /// corrupt, so it is kept for comparison with the counters of other nodes.
     private var hugeCounters: [(node: Int, counter: Int64)] = []
     private(set) var raises: UInt32 = 0
     private(set) var nodesWithKey = NodeSet()
@@ -97,8 +97,8 @@ extension Fencing {
             number: counter, proposed: token, isConfirmed: policy.quorum.isOutOfReach(without: witnesses))
     }
 
-    /// Checks again the counters that were rejected as implausible. If enough other nodes have since reported a similar
-    /// counter, the rejected vote is restored.
+    /// Counts the votes that were rejected for a suspiciously large fencing counter, if enough other nodes have since
+    /// reported a similar counter.
     private mutating func countConfirmedCounters(in tally: inout Tally, policy: Policy) {
         for (node, counter) in hugeCounters {
             guard tally[node] == .failed(.implausibleCounter(counter)), isPlausible(counter, policy: policy) else {
@@ -134,7 +134,8 @@ extension Rules {
         number <= Limits.fencingProposal || number - Limits.fencingCountersMissed <= proposed || isConfirmed
     }
 
-    /// Returns the highest plausible fencing counter, given one counter from each node. Any higher counter is invalid.
+    /// Returns the highest of the nodes' fencing counters, ignoring counters that look corrupt. A counter that is too
+    /// large to be a timestamp counts only if more than `spare` nodes report a similar or higher value.
     package static func highestPlausible(among numbers: [Int64], spare: Int) -> Int64 {
         numbers.filter { number in
             let witnesses = numbers.count { $0 >= number - Limits.fencingCountersMissed }

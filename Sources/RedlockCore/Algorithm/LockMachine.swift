@@ -43,8 +43,8 @@ struct LockMachine: Sendable {
     var hasLease: Bool { !isUndecided && state != .ended }
     var canRelease: Bool { state.leads(to: .releasing) }
 
-    /// Whether the lease is held, and has not expired by this client's clock. The result can be wrong between a
-    /// ``ClockGain`` (time that the clock may have missed) and the next successful renewal.
+    /// Whether the lease is held, and has not expired by this client's clock. If that clock has stopped for a while
+    /// (``ClockGain``), the result is unreliable until the next successful renewal.
     func isValid(at now: Instant) -> Bool { isHeld && Rules.isValid(until: lease.validUntil, at: now) }
 
     private mutating func become(_ next: State) {
@@ -222,8 +222,8 @@ extension LockMachine {
 
     private mutating func decideRenewal(at context: inout Context) -> RenewalAction {
         guard let renewal = lease.renewal else { return .wait }
-        // If our clock may have missed time (a ``ClockGain``), do not wait for nodes that have timed out. The holder
-        // must learn quickly whether the lease is still valid.
+        // A renewal normally waits for nodes that have timed out. Do not wait if this machine's clock may have stopped
+        // (``ClockGain``): the lease may have expired unnoticed, and the holder must find out quickly.
         guard let outcome = renewal.outcome(context.policy.quorum, waitsForLateNodes: lease.clockGain == nil) else {
             lease.planRetryOfFailedNodes(at: context.now)
             return .wait
@@ -243,8 +243,8 @@ extension LockMachine {
             lose(.clockGained)
             return .lost(renewal, .clockGained)
         case .noQuorum:
-            // If our clock may have missed time (a ``ClockGain``), the validity has already been shortened to allow for
-            // it. So the gain can be cleared, although the renewal failed.
+            // Clear the record of a possible clock stop (``ClockGain``), even though the renewal failed. This is safe,
+            // because the missed time has already been subtracted from the validity.
             lease.clockGain = nil
             lease.planRetry(at: &context)
             return .failed(renewal, .notExtended)
@@ -273,8 +273,8 @@ extension LockMachine {
     /// whenever the lease is lost, released or detached.
     mutating func cancelRenewals() -> [ExtensionID] { lease.cancelRenewals() }
 
-    /// Shortens the validity of the attempt or the lease by `gain`, the time that our clock may have missed (see
-    /// ``ClockGain``).
+    /// Shortens the validity of the attempt or the lease by `gain`: the time for which this machine's clock may have
+    /// been stopped, for example in a paused VM (see ``ClockGain``).
     ///
     /// - Returns: The instant until which the holder may still rely on the lease; nil if there is no valid lease.
     mutating func recordClockGain(_ gain: Nanoseconds, at context: borrowing Context) -> Instant? {
@@ -282,8 +282,8 @@ extension LockMachine {
         return isValid(at: context.now) ? lease.subtract(gain, at: context) : nil
     }
 
-    /// Marks the lease as lost. The keys stay until the release, because the holder's work may continue until the
-    /// validity ends.
+    /// Marks the lease as lost, but does not delete its keys, because the holder may still be working. Any remaining
+    /// keys stay until they are released or expire.
     mutating func lose(_ reason: Loss.Reason) { become(.lost(reason)) }
 }
 

@@ -20,6 +20,8 @@ package struct Quorum: Hashable, Sendable {
     /// changed; otherwise this value is empty.
     private var other = Share(needed: 0, nodes: NodeSet())
 
+    /// Creates the quorum rule for the given number of nodes.
+    ///
     /// - Parameter lists: The old and the new node list, while the node list is being changed. Empty in the normal case
     ///   of a single list with all nodes.
     package init(nodes: Int, lists: [NodeSet] = []) {
@@ -54,7 +56,8 @@ package struct Quorum: Hashable, Sendable {
         !isMet(by: share.nodes.union(other.nodes).subtracting(nodes))
     }
 
-    /// The number of these nodes that can fail, in the worst case, while the rest still make a quorum.
+    /// Returns how many of these nodes can fail, in the worst case, while the rest still make a quorum. For example, a
+    /// set with 4 of 5 nodes has one to spare.
     package func spare(among nodes: NodeSet) -> Int {
         let spare = share.count(nodes) - share.needed
         return max(other.needed > 0 ? min(spare, other.count(nodes) - other.needed) : spare, 0)
@@ -80,9 +83,11 @@ struct GrantQuorum: Sendable {
     /// The nodes that have a vote.
     let voters: NodeSet
     var recovering = NodeSet()
-    /// The nodes that must also grant before the grant of a recovering node counts, even if their votes have failed.
-    /// For a job, the set has all nodes. For an ordinary request, it has only nodes that have just timed out; see
-    /// ``VetoTimeout``.
+    /// The nodes that an attempt cannot ignore, even if their votes fail. A grant from a node that is recovering from
+    /// data loss counts only if all of these nodes grant too.
+    ///
+    /// For a job, the set has all nodes. For an ordinary request, it has only the nodes that have just timed out (see
+    /// ``VetoTimeout``).
     var required = NodeSet()
     /// The nodes that have not been confirmed as the primary recently (``PrimaryCheck``). A failover may have replaced
     /// them with a new primary that already grants locks.

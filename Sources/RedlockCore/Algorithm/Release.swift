@@ -47,9 +47,9 @@ struct Release: Sendable {
     func showsLoss(_ quorum: Quorum) -> Bool { quorum.isMetInOneList(by: unprotected) }
 
     func isDecided(_ policy: Policy) -> Bool {
-        // The release also checks that the holder never lost the lock. An unprotected node could have granted the lock
-        // to another client, so it does not count toward the quorum. Skip this check if the lease was already reported
-        // as lost.
+        // Look for a quorum that shows that we held the lock until the release. Leave out the `unprotected` nodes,
+        // which lacked our key and could have granted the lock to another client. If the lease was already reported as
+        // lost, there is nothing to prove, so those nodes count too.
         let conclusive = followsLoss ? confirmed : confirmed.subtracting(unprotected)
         if policy.quorum.isMet(by: conclusive) || showsLoss(policy.quorum) { return true }
         let dependsOnLateNodes = !policy.quorum.isMet(by: confirmed) && policy.quorum.isMet(by: confirmed.union(late))

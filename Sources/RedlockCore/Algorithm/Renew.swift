@@ -52,8 +52,8 @@ extension Rules {
     /// The time between two regular renewals: a third of the TTL, and 5 s at most.
     package static func renewalInterval(ttl: Nanoseconds) -> Nanoseconds { min(ttl / 3, Limits.renewalInterval) }
 
-    /// The TTL, capped at 15 s. Retry delays are fractions of this time, so the cap keeps retries frequent for a long
-    /// TTL.
+    /// The base time from which the delays of renewal retries and key repairs are computed: the TTL, capped at 15 s.
+    /// The cap keeps retries frequent for a long TTL.
     static func retryScale(ttl: Nanoseconds) -> Nanoseconds { min(ttl, Limits.renewalInterval * 3) }
 }
 
@@ -113,8 +113,8 @@ struct HeldLease: Sendable {
         wantsRenewal ? start + Rules.renewalInterval(ttl: ttl) : .distantFuture
     }
 
-    /// The TTL for an extra renewal, which only checks or restores the keys. If automatic renewal is off, the result is
-    /// the keys' remaining TTL, so that the lease is not prolonged.
+    /// The TTL to send in an unscheduled renewal that only checks or restores the keys. A lease without automatic
+    /// renewal must not be prolonged, so it uses the keys' remaining TTL.
     func extraRenewalTTL(at now: Instant) -> Nanoseconds { max(keysExpireAt - now, autoRenew ? ttl : .zero) }
 
     // MARK: Beginning a renewal
@@ -163,9 +163,9 @@ struct HeldLease: Sendable {
     mutating func markRenewalSent(at now: Instant) -> NodeSet {
         guard var renewal = renewal.take() else { return NodeSet() }
         defer { self.renewal = renewal }
-        // The new validity is measured from `start`. An automatic renewal resets `start` when it is first sent, so that
-        // a delay in sending does not shorten the validity. This is safe, because no node has received the renewal yet.
-        // Other renewals keep `start`, because the requested TTL is meant to run from the original `start`.
+        // Measure an automatic renewal's validity from when it is first sent, so that a delay before sending does not
+        // shorten the lease. This is safe, because no node has received the renewal yet. Other renewals, such as a call
+        // of `extend`, keep their original start time.
         if !renewal.wasSent, autoRenew, renewal.callers.isEmpty { renewal.start = now }
         renewal.wasSent = true
         return exchange(&renewal.unsent, with: NodeSet())
@@ -206,11 +206,11 @@ struct HeldLease: Sendable {
         (renewal.take()?.callers ?? []) + (pending.take()?.callers ?? [])
     }
 
-    /// Subtracts time that our clock may have missed (a ``ClockGain``) from the validity, and begins a new renewal. Any
-    /// renewal in progress is replaced, because its votes may be stale.
+    /// Shortens the validity by the time for which this machine's clock may have been stopped (``ClockGain``), and
+    /// begins a new renewal. Any renewal in progress is replaced, because its votes may be stale.
     ///
-    /// If the gain exceeds the remaining validity, the new renewal decides whether the lease is lost. The gain is then
-    /// not subtracted: the lease would expire, and an expired lease cannot be renewed.
+    /// If no validity would be left, nothing is subtracted, because an expired lease cannot be renewed. Instead, the
+    /// outcome of the new renewal decides whether the lease is lost.
     ///
     /// - Returns: The instant until which the holder may rely on the lease; the current time if no validity is left.
     mutating func subtract(_ gain: Nanoseconds, at context: borrowing Context) -> Instant {

@@ -59,9 +59,9 @@ struct LockTerms: Sendable {
 extension HeldLease {
     /// The instant at which the lease is reported as lost unless it is renewed.
     ///
-    /// The loss is reported before the validity ends, so that the holder can stop in time. This margin defaults to a
-    /// tenth of the TTL, and is at most half of the TTL. If the maximum hold time is shorter than the TTL, it is used
-    /// instead of the TTL.
+    /// The loss is reported before the validity ends, so that the holder can stop in time. The margin is a tenth of the
+    /// lease's length by default, and half at most. That length is the TTL or the maximum hold time, whichever is
+    /// shorter.
     func lossInstant(_ policy: Policy) -> Instant {
         let length = min(ttl, maximumHoldEnd - start)
         return validUntil - min(policy.lossMargin ?? length / 10, length / 2)

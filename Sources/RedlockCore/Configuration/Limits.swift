@@ -57,16 +57,16 @@ package enum Limits {
     /// The minimum to which the ``InFlightLimit`` of an overloaded node is lowered, in commands.
     static let lowestInFlightLimit = 4
 
-    /// An attempt may wait unsent in the ``Backlog`` for at least this many node timeouts, even if the request's
-    /// deadline passes sooner.
+    /// The minimum timeout of an attempt that waits for busy nodes (in the ``Backlog``), as a multiple of the node
+    /// timeout. The minimum applies even if the request's deadline passes sooner.
     package static let timeoutsInBacklog: Int64 = 4
 
     /// The number of time slots into which a renewal interval is divided. The first renewals of many leases are spread
     /// over these slots, and renewals in the same slot are sent in one write.
     package static let renewalInstants: Int64 = 64
 
-    /// If the driver writes a command at least this long after the engine created it, the command's node timeout
-    /// restarts.
+    /// The threshold for a delay between creating a command and writing it to the connection. After a delay this long,
+    /// the command's timeout restarts, so that the node is not blamed for time lost in the client.
     package static let lateWrite = Nanoseconds.milliseconds(1)
 
     /// The maximum number of repairs after a lease is granted, and again after each successful renewal. A repair sets
@@ -113,8 +113,8 @@ package enum Limits {
     /// requests it again (a probe).
     static let probeIntervalOfRenewals = Nanoseconds.milliseconds(100)
 
-    /// The number of fast retries to restore our key on a node that has lost data (a ``Reclaim``). The retry delay is
-    /// ``QuarantineTimes/reaction`` divided by this number.
+    /// The number of fast retries to restore our key on a node that has lost data (a ``Reclaim``). The retries are
+    /// spread evenly over ``QuarantineTimes/reaction``: by default, one every 200 ms for 3 s.
     static let reclaimTries: Int64 = 15
 
     /// The interval at which the client opens a new connection to check that a server is still the primary
@@ -183,8 +183,9 @@ extension Limits {
     /// than this tolerance, it is rejected as implausible, even if it is correct.
     package static let fencingCountersMissed: Int64 = 65_536
 
-    /// Whether a fencing counter is near or above the largest timestamp (``fencingProposal``). A counter above the
-    /// largest timestamp must be confirmed by other nodes, whose counters may be slightly below that timestamp.
+    /// Whether a fencing counter is high enough to be compared with those of other nodes. A counter above the largest
+    /// timestamp (``fencingProposal``) is suspect until other nodes report similar values. Counters slightly below that
+    /// timestamp are included, because they can confirm a suspect counter.
     static func isNearClocksEnd(_ counter: Int64) -> Bool { counter > fencingProposal - fencingCountersMissed }
 
     /// The maximum number of times that one attempt raises its fencing token. One raise is enough unless a node answers

@@ -16,10 +16,10 @@ package final class Policy: Sendable {
 
     // MARK: Slow nodes
 
-    /// The time after which a node that has not answered a command is *late*: the configured node timeout, multiplied
-    /// by the number of round trips that the slowest store needs.
+    /// The timeout of one command on one node. It is the configured node timeout, multiplied by the number of round
+    /// trips that the slowest store needs. A node that exceeds this timeout is called *late*.
     package let nodeTimeout: Nanoseconds
-    /// The time for which a caller waits for the answers of late nodes: 3 s by default.
+    /// The time for which a caller waits for replies from nodes that have exceeded ``nodeTimeout``: 3 s by default.
     package let lateReplyTimeout: Nanoseconds
     /// The response time above which a node is considered overloaded: 2 s by default. For SQL servers and etcd it is as
     /// long as ``lateReplyTimeout``, because a command there must wait for the previous transaction.
@@ -40,7 +40,7 @@ package final class Policy: Sendable {
 
     /// The time for which a node's votes count after a successful ``PrimaryCheck``: 2.5 s by default.
     let primaryCheckLifetime: Nanoseconds
-    /// The time between two regular probes of a server: 1 s by default.
+    /// The time between two regular probes, which check a server for a restart, failover or data loss: 1 s by default.
     let probeInterval: Nanoseconds
     /// The minimum time between two connection attempts that check whether a server is still the primary
     /// (``PrimaryCheck``): 0.5 s by default.
@@ -66,7 +66,9 @@ package final class Policy: Sendable {
     var inFlightLimit: ClosedRange<Int> { settings.inFlightLimit }
     var awaitsOutboxes: Bool { settings.awaitsOutboxes }
 
-    /// - Parameter lists: See ``Quorum/init(nodes:lists:)``.
+    /// Computes the policy from the settings and the capabilities of each node.
+    ///
+    /// - Parameter lists: The old and the new node list while nodes are being replaced; otherwise empty.
     package init(_ settings: Settings = .standard, stores: [Capabilities], lists: [NodeSet] = []) {
         precondition((1...Limits.nodes).contains(stores.count), "1 to \(Limits.nodes) nodes, not \(stores.count)")
         self.settings = settings

@@ -19,7 +19,7 @@ package struct Settings: Sendable {
     package var quarantineTimes = QuarantineTimes.standard
     /// Whether to watch the wall clocks of the nodes and of this machine for forward jumps.
     package var watchesClocks = true
-    /// The maximum difference between the rates of two clocks, in parts per million of the TTL.
+    /// The allowed clock drift between the client and a node, in parts per million: 10,000 is 1%.
     package var driftPartsPerMillion: Int64 = 10_000
     package var retryDelay = Nanoseconds.milliseconds(100)
     package var retryJitter = Nanoseconds.milliseconds(100)

@@ -26,8 +26,7 @@ package enum Answer: Hashable, Sendable {
     indirect case identity(Handshake)
     indirect case key(KeyReport)
 
-    /// Creates a refusal from the remaining time that a server reported. Any value is accepted, and clamped to the
-    /// valid range.
+    /// Creates a refusal from the key's remaining TTL, as a server reported it. An out-of-range TTL is clamped.
     package static func refused(
         _ blocker: Blocker = .holder, milliseconds: Int64, owner: OwnerID = .anonymous, ahead: Int = 0
     ) -> Answer {
@@ -74,8 +73,8 @@ package struct NodeError: Error, Hashable, Sendable {
         /// The command must be resent with the source of its script (``Command/ScriptMode/source``), usually because
         /// the server has not cached the script.
         ///
-        /// The Redis transport also returns this error if a batched command must be resent separately. This works
-        /// because commands with source are never batched.
+        /// The Redis transport also returns this error to have one command of a batch resent on its own: a command that
+        /// includes its script's source is never batched.
         case unknownScript
         /// The server's reply is not valid for the command.
         case invalid

@@ -15,8 +15,8 @@ package struct Capabilities: Hashable, Sendable {
     package var isPipelined = true
     /// Whether an old primary can keep accepting writes after a failover has replaced it.
     package var canBeDeposed = true
-    /// Whether every new connection can be used for commands. False for PostgreSQL: if the node is already connected, a
-    /// new connection only identifies the server. That is much cheaper than setting the connection up for commands.
+    /// Whether every new connection is set up to run lock commands. False for PostgreSQL, where that setup is
+    /// expensive: an extra connection to an already connected node only checks which server answers.
     package var canSelectAnyDial = true
     /// The number of round trips that one command may need. The node timeout is multiplied by this number.
     package var roundTrips: Int64 = 1
@@ -27,8 +27,8 @@ package struct Capabilities: Hashable, Sendable {
     package static let redis = Capabilities(store: "Redis", hasAllModes: true, hasChannels: true)
     /// The in-memory nodes of `RedlockTesting`.
     package static let memory = Capabilities(store: "memory", hasAllModes: true, hasChannels: true, canBeDeposed: false)
-    /// `roundTrips` is 3 for SQL servers. A command may have to wait for the transaction in progress, then run its own
-    /// transaction, and then retry once.
+    /// PostgreSQL. A command may need three round trips on a SQL server: it waits for the transaction in progress, runs
+    /// its own transaction, and retries once.
     package static let postgreSQL = Capabilities(
         store: "PostgreSQL", hasChannels: true, canSelectAnyDial: false, roundTrips: 3,
         shortestDialTimeout: .seconds(10))

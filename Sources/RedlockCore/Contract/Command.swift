@@ -30,8 +30,8 @@ package struct Command: Hashable, Sendable {
     /// The request's wait queue entry, for an acquire or a release. If nil, the request ranks behind all waiters, and
     /// does not join the queue. A store without wait queues ignores the entry.
     package var entry: WaitQueue.Entry?
-    /// Whether this release is for a key that another process may have set. In that case we do not know the holder's
-    /// label, and the other process may still be renewing the key.
+    /// Whether this command releases a key that another process may have set, as when an operator breaks a lock. In
+    /// that case we do not know the holder's label, and the other process may still be renewing the key.
     package var isForeign = false
 
     package init(
@@ -42,9 +42,9 @@ package struct Command: Hashable, Sendable {
         self.operation = operation
         self.key = key
         self.ownerID = ownerID
-        // If a node has not cached a script, a command sent as a digest must be resent. These two rare commands must
-        // not arrive late, so send the script's source. A late repair could set a key that was already released. A late
-        // release with a minimum hold could fail to keep the key, because the key has expired.
+        // Send the script's source for these two rare commands, so that a NOSCRIPT error and a resend cannot delay
+        // them. A delayed repair could set the key again after its release. A delayed release that should keep the key
+        // for a minimum hold time could find the key already expired.
         switch operation {
         case .verb(.repair), .verb(.release(.lock)): scriptMode = .source
         default: scriptMode = .digest
@@ -97,8 +97,8 @@ extension Command {
     /// All resources share one mark. If the key prefix contains a hash tag, there is a separate mark for that tag.
     package static let lowWaterMarkKey = "redlock:fencing-low-water-mark"
 
-    /// Returns the command to send after a delay. If the command is a release with a minimum hold, the delay is
-    /// subtracted from the hold, so that the key does not stay longer than intended.
+    /// Returns this command, adjusted for being sent `time` late. Only a release that keeps the key for a minimum hold
+    /// time changes: the delay is subtracted from that time, so that the key still expires when intended.
     func delayed(by time: Nanoseconds) -> Command {
         guard case .release(.lock(let milliseconds)) = verb else { return self }
         let left = milliseconds - time.millisecondsRoundedUp

@@ -26,8 +26,8 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
     /// so they quarantine the server if they use it again.
     package static let deposed = DataLossMarker(incarnation: "deposed", id: 0, cause: .lostData)
 
-    /// The ``ServerInfo/incarnation`` of the server when the marker was written. The marker is stale once the
-    /// incarnation changes.
+    /// The server's ``ServerInfo/incarnation`` when the marker was written. If the server now reports another value, it
+    /// may have lost data since (in a restart, for example), and the marker is stale.
     package var incarnation: String
     /// A random number, so that a marker that was lost and written again differs from the old marker.
     package var id: UInt64
@@ -35,6 +35,8 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
     /// The time at which a client first noticed the loss, as the time since 1970 on the node's clock.
     package var noticedAt: Nanoseconds
 
+    /// Creates a marker. It becomes stale when the server's incarnation changes, for example when Redis restarts.
+    ///
     /// - Parameter incarnation: The server's ``ServerInfo/incarnation``; nil if the server does not report one.
     package init(incarnation: String?, id: UInt64, cause: Cause, noticedAt: Nanoseconds = .zero) {
         self.incarnation = incarnation ?? "unknown"

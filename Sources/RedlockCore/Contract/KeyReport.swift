@@ -23,7 +23,7 @@ package struct KeyReport: Hashable, Sendable {
     }
 
     /// Creates a report from the key's raw value. For a shared lock or a semaphore, pass the holders in
-    /// `sharedHolders`. Without any holders, such a value is reported as `other`.
+    /// `sharedHolders`. If that list is empty, the value is reported as unrecognized (`other`).
     package init(
         stored bytes: some Sequence<UInt8>, sharedHolders: [StoredValue.SharedHolder] = [], remaining: Nanoseconds
     ) {

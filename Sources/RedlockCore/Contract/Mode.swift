@@ -5,8 +5,8 @@ package enum Mode: Hashable, Sendable {
     case exclusive
     /// Any number of shared holders, but never together with an exclusive holder.
     case shared
-    /// One permit of a semaphore: the permit's zero-based index, and the number of permits. Each permit has one holder,
-    /// and each attempt chooses the permit to ask for.
+    /// One permit of a semaphore. For example, `.permit(0, of: 3)` is the first of three permits. Each permit has one
+    /// holder, and each attempt chooses the permit to ask for.
     case permit(UInt16, of: UInt16)
     /// An exclusive lock on several resources, acquired either all together or not at all. The key is a ``NameList``.
     case several
@@ -31,7 +31,8 @@ package enum Mode: Hashable, Sendable {
     }
 }
 
-/// A simplified ``Mode``, which a node stores for its waiters and for the shared holders of a key.
+/// The kind of access that a client wants: exclusive, shared, or a semaphore permit. A node stores this simplified
+/// ``Mode`` for its waiters and for the shared holders of a key.
 ///
 /// The mode affects the order in the wait queue. A reader may overtake other readers. A request for a permit may
 /// overtake other requests for permits, if enough permits are free.
@@ -71,8 +72,8 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Whether locks in these two modes can be held at the same time. For two permits, the sizes of their semaphores
-    /// are not compared, because each permit is a separate lock.
+    /// Whether locks in these two modes can be held at the same time: true for two readers, or for two semaphore
+    /// permits. Each permit is a separate lock, so the sizes of the two semaphores are not compared.
     package func canShare(with other: Want) -> Bool {
         switch (self, other) {
         case (.share, .share), (.permit, .permit): true

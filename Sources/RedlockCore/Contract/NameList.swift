@@ -1,11 +1,13 @@
 // A multi-resource lock acquires all of its resources or none, with one owner ID and one vote per node.
 //
-// All the resource names are encoded in one key, so the engine can handle the request like any other. Each key has its
-// own local queue. So a request for `a` and a request for `[a, b]` compete on the nodes, even if both come from the
-// same process.
+// All the resource names are encoded in one key, so the engine can handle the request like any other. Within a process,
+// only requests with the same key queue behind each other. So a request for `a` and a request for `[a, b]` compete on
+// the nodes, even if both come from the same process.
 
 /// Encodes several resource names as one key. Each name is preceded by its length in two bytes.
 package enum NameList {
+    /// Encodes the resource names as one key.
+    ///
     /// - Parameter names: 1 to ``Limits/names`` different names, sorted, so that requests for the same names have the
     ///   same key.
     package static func joined(_ names: [[UInt8]]) -> [UInt8] {

@@ -11,8 +11,8 @@ package struct ServerInfo: Hashable, Sendable {
     package var uptime: Nanoseconds?
     /// The server's replicas; nil if this user may not list them.
     package var replicas: Replicas?
-    /// Whether the Sentinels may be promoting a replica to replace this server. This can happen without the server
-    /// noticing, because the Sentinels may know replicas that are missing from ``replicas``.
+    /// Whether the Sentinels may be promoting a replica to replace this server. The server's own ``replicas`` list may
+    /// show no sign of that failover, because the Sentinels can promote a replica that the server does not list.
     package var mayBeReplaced = false
     package var isReplica: Bool
     /// The server's wall clock, as the time since 1970. Nil if the user lacks the permission to read either the clock
@@ -20,8 +20,8 @@ package struct ServerInfo: Hashable, Sendable {
     package var clock: Nanoseconds?
     /// The text of the ``DataLossMarker``; nil if there is none.
     package var marker: String?
-    /// The duration of the address lookup for this connection. The ``PrimaryCheck`` treats the server as confirmed at
-    /// the end of the lookup: the start of the dial plus this duration.
+    /// The duration of the DNS lookup for this connection. The ``PrimaryCheck`` adds it to the time at which connecting
+    /// began, to find when the node's address was known to lead to this server.
     package var lookupTime = Nanoseconds.zero
     /// A human-readable description of the information that the server did not provide, with the reason.
     package var hidden: String?
@@ -44,8 +44,8 @@ package struct ServerInfo: Hashable, Sendable {
         self.marker = marker
     }
 
-    /// The stored data-loss marker; nil if the marker is missing or invalid. If the server reports an ``incarnation``,
-    /// a marker from another incarnation also gives nil.
+    /// The parsed data-loss marker; nil if the marker is missing, invalid or stale. A marker is stale if the server now
+    /// reports a different ``incarnation``, for example after a restart.
     package var ownMarker: DataLossMarker? {
         guard let text = marker, let stored = DataLossMarker(text), stored != .deposed else { return nil }
         return incarnation == nil || incarnation == stored.incarnation ? stored : nil

@@ -18,6 +18,8 @@ package enum WaitQueue {
 
         private init(bits: UInt64) { self.bits = bits }
 
+        /// Creates a sort key that orders requests by their arrival time.
+        ///
         /// - Parameters:
         ///   - arrival: The time at which the request was made, as the time since 1970 on the nodes' clocks.
         ///   - random: A tie-breaker for requests that were made in the same microsecond.
@@ -45,8 +47,8 @@ package enum WaitQueue {
     /// A request's wait queue entry, as sent with an acquire or a release.
     package struct Entry: Hashable, Sendable {
         package var order: Order
-        /// The TTL of the entry; zero removes the request from the wait queue. The node stores the entry with this TTL
-        /// when it refuses an acquire, or when a release deletes the request's key.
+        /// The time for which the node keeps the request in the wait queue; zero removes the request. The node applies
+        /// this TTL when it refuses the acquire, or when a release deletes the request's key.
         package var milliseconds: Int32
 
         package init(order: Order = .last, milliseconds: Int32 = 0) {

@@ -5,8 +5,8 @@ package struct AdminRequest: Sendable {
     /// Whether the request completes as soon as a quorum has carried out all commands, so that a slow minority causes
     /// no delay.
     package var endsAtQuorum = false
-    /// Whether to ignore the late-reply timeout. If so, the request waits for a quorum for as long as the connections
-    /// stay open.
+    /// Whether to keep waiting for slow nodes after ``Policy/lateReplyTimeout``. If true, the request waits for a
+    /// quorum until ``latestEnd``, or until the connections close.
     package var waitsForLateReplies = false
     /// The deadline of the request. At this instant, the request completes with the answers received so far.
     package var latestEnd = Instant.distantFuture
@@ -15,11 +15,11 @@ package struct AdminRequest: Sendable {
 
     package static func send(_ commands: [Command]) -> AdminRequest { AdminRequest(commands: commands) }
 
-    /// Returns a request that sends ``Question/key`` for each key.
+    /// Returns a request that reads each key's holders, expiry, fencing counter and waiters.
     package static func read(_ keys: [[UInt8]]) -> AdminRequest { .send(keys.map { Command(asking: .key, key: $0) }) }
 
-    /// A test of whether the nodes accept writes. The command replaces the data-loss marker only if its text is
-    /// `trial`. No node has such a marker, so nothing changes.
+    /// A write that changes nothing, to test whether the nodes accept writes. The command is a compare-and-set on the
+    /// marker that detects data loss. It expects the value `trial`, which no marker has.
     package static let trialWrite = AdminRequest.send([Command(marker: "trial", insteadOf: "trial")])
 
     /// Returns a request that deletes the key on every node where the key has this owner ID.

@@ -5,7 +5,8 @@ struct Batch: ~Copyable {
     /// Whether to report routine events, such as attempts, votes and releases.
     var reportsSteps = false
     var isShuttingDown = false
-    /// The driver's array of directives, borrowed for one call of `Engine.handle`.
+    /// The actions that the engine asks its driver to carry out. The array belongs to the driver, and is borrowed for
+    /// one call of `Engine.handle`.
     var directives: [Directive] = []
     /// The broadcast commands that were answered, failed or timed out during this batch, with one element per node. At
     /// the end of the batch, the driver receives them all in one directive.

@@ -12,7 +12,7 @@ struct Effects: ~Copyable {
         _modify { yield &batch.context }
     }
 
-    /// See ``Nodes/broadcast(_:to:purpose:for:into:)``.
+    /// Sends a command to the nodes in `targets`. See ``Nodes/broadcast(_:to:purpose:for:into:)`` for the result.
     @discardableResult
     mutating func send(_ command: Command, to targets: NodeSet, purpose: Purpose, for workload: Workload = .request)
         -> (asked: NodeSet, failed: [NodeFailure])

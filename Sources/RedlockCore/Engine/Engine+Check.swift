@@ -38,9 +38,9 @@ extension Engine {
         guard census.queuesWithoutHead == 0 else { return .head }
         guard nodes.wantsSubscriptions == localQueues.isListening else { return .demand }
         guard census.subscribed.allSatisfy({ nodes.isListening($0) }) else { return .subscriptions }
-        // The backlog must be empty unless the nodes had no capacity for more commands during the last batch. The time
-        // of that batch is not known here, so use the distant future instead. Capacity only shrinks as time passes, so
-        // nodes that were full during the batch are still full then.
+        // Commands may wait in the backlog only if the nodes were busy during the last batch. That batch's time is not
+        // known here, so check at the distant future instead. Time alone never frees capacity, so nodes that were busy
+        // during the batch still count as busy then.
         let later = Context(now: .distantFuture, policy: policy)
         guard sessions.backlog.isEmpty || !nodes.hasCapacity(at: later, waitsForStalled: true) else { return .capacity }
         return checkSessions(against: census)

@@ -14,7 +14,7 @@ package struct Engine: Sendable {
     private var pauses = ProcessPauses()
     private var clocks = ClientClocks()
     private var shutdown = Shutdown.notRequested
-    /// The previous batch's array of finished parts, kept so that its storage can be reused.
+    /// The previous batch's ``Batch/finishedParts`` array, kept to avoid an allocation for each batch.
     private var spareParts: [BroadcastPart] = []
     /// The queue of node events. It is empty between batches, and is kept so that its storage can be reused.
     var nodeEvents = Deque<(node: Int, Nodes.Event)>()
@@ -26,7 +26,7 @@ package struct Engine: Sendable {
         case notRequested
         /// The shutdown waits until each lease has been released by its holder, or has expired.
         case awaitingSessions
-        /// See ``Nodes/awaitsWrites(until:at:)``.
+        /// The shutdown waits for background writes, such as releases. See ``Nodes/awaitsWrites(until:at:)``.
         case awaitingWrites(until: Instant)
         case awaitingVotes(writesUntil: Instant)
         case done
@@ -85,9 +85,9 @@ package struct Engine: Sendable {
         swap(&batch.nodeEvents, &nodeEvents)
         batch.finishedParts.empty()
         var effects = Effects(nodes: exchange(&nodes, with: Nodes([])), batch: batch)
-        // Before handling the inputs, check whether our clock may have been stopped for a while (a ``ClockGain``). Keys
-        // may have expired while the clock was stopped. The inputs may contain older answers, which must not confirm
-        // those leases.
+        // Check whether our monotonic clock may have missed time, as in a paused VM (see ``ClockGain``). Keys may have
+        // expired meanwhile. Check before handling the inputs, so that a reply from before the pause cannot confirm an
+        // expired lease.
         if let wall, policy.watchesClocks, let gain = clocks.detectGain(wall: wall, at: effects.batch.context) {
             sessions.recordClockGain(gain, effects: &effects)
             finishInput(effects: &effects)
@@ -240,8 +240,8 @@ extension Engine {
     }
 
     private mutating func endShutdown(effects: inout Effects) {
-        // A release may have failed while the shutdown waited for votes, and may now need to be resent. So check for
-        // pending writes again.
+        // Check for pending writes again. A release may have failed while the shutdown waited for the last replies, and
+        // may need to be resent.
         if case .awaitingVotes(let end) = shutdown, effects.nodes.awaitsWrites(until: end, at: effects.context) {
             shutdown = .awaitingWrites(until: end)
             return

@@ -17,7 +17,7 @@ package enum Input: Sendable {
     case drop(SessionID)
     /// The holder releases the lease. A second release has no effect.
     case release(SessionID)
-    /// The holder begins its work. A minimum hold time applies only after this input.
+    /// The holder begins its work. If the lock is released before this input, its minimum hold time is ignored.
     case beginWork(SessionID)
     /// The caller cancels a pending acquire. This input has no effect once the lock has been granted or refused.
     case cancel(SessionID)
@@ -43,7 +43,8 @@ package enum Input: Sendable {
     /// Refuse the waiting requests, notify the holders, and close the connections once every lease is released or has
     /// expired.
     case shutdown
-    /// All broadcasts have finished. The driver passes this input in response to ``Directive/awaitVotes``.
+    /// Every broadcast command has been answered, has failed or has timed out. The driver passes this input during the
+    /// shutdown, in response to ``Directive/awaitVotes``.
     case votesEnded
 }
 
@@ -55,8 +56,8 @@ package enum Directive: Sendable {
     case endDial(node: Int, ConnectionID)
     /// From now on, send the node's commands on this connection, whose handshake has completed.
     case select(node: Int, ConnectionID)
-    /// Close the connection. If `discardUnsent` is true, discard the bytes that have not left this machine. Otherwise a
-    /// delayed acquire or repair could set a key that was already released on a new connection.
+    /// Close the connection. If `discardUnsent` is true, also discard the bytes that have not left this machine. If
+    /// those bytes arrived late, they could set a key that was already released over a new connection.
     case disconnect(node: Int, ConnectionID, discardUnsent: Bool)
     /// Send the command to the nodes in `to` now. The driver tracks the broadcast until ``endParts(_:)`` reports that
     /// all nodes in `awaiting` have finished.
@@ -100,8 +101,8 @@ package enum CallerAnswer: Sendable {
     case foundGone(SessionID, Loss)
     /// The client is shutting down, so the holder should stop its work and release the lock. The lease is still held.
     case stepsDown(SessionID)
-    /// No quorum has confirmed that it keeps the key until the minimum hold time ends. The answer ``released(_:)``
-    /// follows.
+    /// The lock may become free before its minimum hold time ends, because too few nodes confirmed that they keep the
+    /// key. The answer ``released(_:)`` follows.
     case minimumHoldNotKept(SessionID)
     /// A quorum confirmed the release, or the result of every node is known. The session has ended.
     case released(SessionID)
@@ -158,8 +159,8 @@ package enum Report: Sendable {
     case evicts(node: Int, policy: String)
     /// A release was dropped because ``Outbox/capacity`` was reached. The key expires with its TTL.
     case releaseDropped(node: Int)
-    /// The nodes are overloaded: an attempt failed, or a lease was lost, because its commands could not leave the
-    /// ``Backlog`` in time. This is not reported again until the backlog has been empty.
+    /// The nodes are overloaded: an attempt failed, or a lease was lost, because its commands could not be sent in
+    /// time. Reported only once until the ``Backlog`` of unsent attempts and renewals has drained.
     case overloaded
     /// The user lacks the permission to subscribe or to publish on this node. Reported once for each node.
     case notificationsDenied(node: Int, reason: String)

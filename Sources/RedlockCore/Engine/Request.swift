@@ -30,11 +30,11 @@ package struct AcquireRequest: Hashable, Sendable {
 
     /// The ``Workload`` for this request's attempts, which determines how long they wait after a node has lost data.
     ///
-    /// A job with a long TTL waits longer, so that lost locks with the same TTL can expire. This applies only to leases
-    /// that are renewed automatically. Other leases, such as tickets, have a long TTL just to cover all of their work.
+    /// A job with a long TTL waits longer, because a lock that the node lost probably had the same TTL. This applies
+    /// only to leases that are renewed automatically. Other leases have a long TTL just to cover all of their work.
     ///
-    /// A ``Reclaim`` uses the unadjusted ``workload``, because it must finish before the quarantine ends for other
-    /// clients. Those clients may use the default TTL, and so have a shorter quarantine.
+    /// A holder that restores a lost key (``Reclaim``) uses the unadjusted ``workload``. The key must be back before
+    /// the quarantine ends for other clients, and their quarantine is shorter if they use the default TTL.
     var attemptWorkload: Workload { autoRenew ? workload.outlasting(ttl) : workload }
 
     package init(
@@ -142,7 +142,7 @@ package struct Refusal: Hashable, Sendable {
     package var waitersAhead = 0
     /// Whether the lock is free, but the nodes reserve it for a request that is ahead in the wait queues.
     package var isReserved = false
-    /// Whether another program has set the keys.
+    /// Whether the lock is held by a client that does not use this library.
     package var isForeign = false
     /// Whether the votes were split: no client was seen to hold a quorum.
     package var isSplit = false
@@ -224,8 +224,8 @@ package struct Loss: Hashable, Sendable {
     /// The time for which this process was paused since the lease was last confirmed (a lower bound). Set only if the
     /// pause explains the loss.
     package var pause: Nanoseconds?
-    /// The time that the client's wall clock has gained on its monotonic clock since the lease was last confirmed (see
-    /// ``ClockGain``). Nil if the difference is within the allowed drift.
+    /// How much more the client's wall clock has advanced than its monotonic clock since the lease was last confirmed
+    /// (see ``ClockGain``). Nil if the difference is within the allowed drift.
     package var clockGain: Nanoseconds?
 }
 

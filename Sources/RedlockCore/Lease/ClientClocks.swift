@@ -1,4 +1,5 @@
-/// Compares the client's wall clock with its boot clock, which is the engine's time.
+/// Detects that this machine may have been stopped, by comparing the wall clock with the boot clock (the monotonic
+/// clock that times leases).
 ///
 /// When a virtual machine is stopped, its boot clock may stop too. A lease can then look valid after its keys have
 /// expired. The only local sign is that the wall clock jumps forward afterwards, and the client cannot tell that jump

@@ -27,8 +27,8 @@ struct ConfirmedKeys: Sendable {
     private(set) var latest = Keys()
     private(set) var round: UInt32 = 0
     private(set) var tally = Tally(nodes: 0)
-    /// The keys of earlier rounds. Each node is in at most one entry. If the node is also in `latest`, then `latest`
-    /// takes precedence.
+    /// The keys that were confirmed before the last successful renewal. They are used for nodes that missed that
+    /// renewal, and so are not in `latest`. Each node is in at most one entry.
     private var earlier: [Keys] = []
 
     /// Creates an empty value, for a session that has no lease yet.
@@ -39,7 +39,8 @@ struct ConfirmedKeys: Sendable {
         tally = attempt.tally
     }
 
-    /// The last key that the node confirmed; nil if there is none, or the node has since reported the key missing.
+    /// Returns the start time and TTL of the lease's key, as this node last confirmed it. Returns nil if the node never
+    /// confirmed the key, or has since reported it missing.
     func key(on node: Int) -> Keys? {
         latest.nodes.contains(node) ? latest : earlier.first { $0.nodes.contains(node) }
     }
@@ -61,8 +62,8 @@ struct ConfirmedKeys: Sendable {
 
     /// Records a successful renewal: the nodes that granted it are now the nodes known to have the key.
     ///
-    /// A renewal is ignored if its TTL would run out before `latest.expiry`. Such a renewal does not prove that the
-    /// nodes keep the key until `latest.expiry`.
+    /// A renewal with a short TTL is ignored if it would move the recorded expiry earlier. Its votes do not prove that
+    /// the nodes keep the key until the recorded expiry.
     mutating func confirm(by renewal: Renewal) {
         guard renewal.start + renewal.ttl >= latest.expiry else { return }
         forgetEarlierKeys(on: latest.nodes)

@@ -24,12 +24,13 @@ struct Reclaim {
         case count(Vote, retryAt: Instant? = nil)
     }
 
-    /// Whether the three conditions for a reclaim (see ``Reclaim``) hold. They must hold both when the command is sent
-    /// and when the reply arrives.
+    /// Whether the holder may still restore its key on this node; ``Reclaim`` lists the conditions. They must hold both
+    /// when the command is sent and when the reply arrives.
     let isAllowed: Bool
     private let quarantine: Quarantine
 
-    /// Returns nil unless the node has lost data since it last confirmed the lease's key.
+    /// Checks whether the holder may restore its key on this node. Returns nil unless the node has lost data since it
+    /// last confirmed that key.
     init?(on node: Int, for session: borrowing LockSession, effects: borrowing Effects) {
         guard let key = session.keys.key(on: node), effects.nodes.hasLostData(node, since: key.start)
         else { return nil }
@@ -51,16 +52,17 @@ struct Reclaim {
             // released the lock while the key was gone.
             return .count(reply?.answer == .repaired ? .missing : vote)
         }
-        // If a plain `extend` did not find our key, set the key now. A plain `extend` cannot restore a key. Renewals
-        // use it while the data loss is not yet known, or while a primary check is pending.
+        // Set the key now if the renewal was sent as `extend`, which cannot restore a missing key. That happens when
+        // the client did not yet know of the data loss, or was still checking that the server is the primary.
         //
         // Set the key even if the node reports another holder. The other key may be only a reservation for a waiter,
         // and a reclaim overrides reservations.
         if vote.lacksKey, case .extend(let milliseconds) = reply?.verb { return .setKey(milliseconds: milliseconds) }
         let reaction = context.policy.times.reaction
         guard vote != .granted, !vote.isLate, context.now < quarantine.since + reaction else { return .count(vote) }
-        // Retry the reclaim soon, and do not count a refusal as final. If the node has reverted to older data, the
-        // previous holder's key may be back. That holder is about to resend its release, which deletes the key.
+        // The quarantine has only just begun, so retry soon, and do not count a refusal as final. A node that has
+        // reverted to older data may have the previous holder's key again. That holder will resend its release, which
+        // frees the key for our retry.
         let undecided = vote.lacksKey ? .failed(.quarantined(quarantine, at: context.now)) : vote
         return .count(undecided, retryAt: context.now + reaction / Limits.reclaimTries)
     }

@@ -7,7 +7,7 @@ struct CommandsInFlight: Sendable {
     private var all = Deque<PendingCommand>()
     /// The number of commands at the front of the queue that have timed out.
     private var timedOut = 0
-    /// The number of timed-out commands that are not releases.
+    /// The number of commands in flight that have timed out, excluding releases.
     private var lateVotes = 0
     private(set) var releases = 0
     private(set) var lastAnswerAt = Instant(nanoseconds: 0)
@@ -26,8 +26,8 @@ struct CommandsInFlight: Sendable {
     var count: Int { all.count }
     var commands: [PendingCommand] { (0..<count).map { all[$0] } }
 
-    /// The start of the outage, which is one node timeout before the node became stalled; nil if the node is not
-    /// stalled.
+    /// When the node stopped replying in time; nil if it is not stalled. A stall is noticed only when a command times
+    /// out, so this is one node timeout before ``stalledSince``.
     func outageStart(_ policy: Policy) -> Instant? { stalledSince.map { $0 - policy.nodeTimeout } }
 
     /// Whether the oldest command has timed out.
@@ -51,8 +51,8 @@ struct CommandsInFlight: Sendable {
         silentSince + policy.silenceTimeout
     }
 
-    /// Whether a background write is in flight: a release, a job's record or the data-loss marker. A background write
-    /// is one whose reply no broadcast is waiting for.
+    /// Whether a background write is in flight, that is, a write whose reply no broadcast waits for. It may be a
+    /// release, a job's record, or the data-loss marker.
     func hasUnawaitedWrites(includingLate: Bool) -> Bool {
         let first = includingLate ? 0 : timedOut
         return (first..<all.count).contains { index in
@@ -95,8 +95,8 @@ struct CommandsInFlight: Sendable {
         return late
     }
 
-    /// Restarts the timeout of each command that was sent since `start`. Only the deadline moves: ``ClockWatch`` needs
-    /// `sentAt` to stay at or before the real send time.
+    /// Restarts the timeout of each command that was sent since `start`. `sentAt` is left unchanged, because
+    /// ``ClockWatch`` could report a false clock jump if `sentAt` were later than the real send time.
     mutating func restartTimeouts(since start: Instant, at now: Instant, policy: Policy) {
         precondition(start <= now, "the batch's start time is in the future")
         var index = all.count

@@ -32,8 +32,8 @@ struct Dialer: Sendable {
     private var open: [Dial] = []
     /// When the newest dial exceeds the connect timeout; nil if that has already happened, or the dial has finished.
     private(set) var lateAt: Instant?
-    /// Whether the node's last response to a dial came after the connect timeout. If so, the next slow dial is not
-    /// treated as an outage.
+    /// Whether the last connection attempt finished only after the connect timeout. If so, the node is known to be
+    /// slow, and the next attempt that exceeds the timeout is not treated as an outage.
     private(set) var isSlow = false
     private var backoff = ReconnectBackoff()
     private(set) var retryAt = Instant.distantPast
@@ -68,8 +68,8 @@ struct Dialer: Sendable {
         return remove(at: index)
     }
 
-    /// Marks the newest dial as late and returns it, if it has exceeded the connect timeout by `instant`. Each dial is
-    /// returned only once, and stays open.
+    /// Returns the newest connection attempt if it has exceeded the connect timeout by `instant`. The attempt stays
+    /// open, but is marked as late, so that it is returned only once.
     mutating func markLate(at instant: Instant) -> Dial? {
         guard let lateAt, lateAt <= instant else { return nil }
         self.lateAt = nil

@@ -18,7 +18,8 @@ struct Listener: Sendable {
     private let node: Int
     private var state = State.idle
     private var dialer: Dialer
-    /// The local queues whose subscription the node has not answered yet, oldest first.
+    /// The subscriptions that the node has not answered yet, oldest first. Each is identified by the ``LocalQueue``
+    /// (this process's waiters for one lock) that requested it.
     private var unanswered = Deque<LocalQueueID>()
     /// When to retry after the node has refused a subscription on this connection; nil if none was refused.
     private var deniedUntil: Instant?

@@ -30,8 +30,8 @@ extension Node {
 
     mutating func sendChecks(before vote: PendingCommand.Content, into batch: inout Batch) {
         if sampleDeadline(batch.policy) <= batch.now { sampleClock(&batch) }
-        // Probe before a renewal, unless the last probe is very recent. If the renewal then finds its key missing, the
-        // probe's reply shows whether the node has lost data.
+        // Before a renewal, check the server for data loss (a probe), unless the last probe is very recent. If the
+        // renewal finds its key missing, the client then already knows whether the node has lost data.
         probeIfDue(maximumAge: vote.command.isExtension ? Limits.probeIntervalOfRenewals : .forever, into: &batch)
         confirmIfDue(&batch)
     }
@@ -105,7 +105,7 @@ extension Node {
         send(Command(asking: .identity), into: &batch)
     }
 
-    /// Makes the next probe due now.
+    /// Schedules the next probe (a check of the server's identity and data-loss marker) to run immediately.
     mutating func hurryProbe(at context: borrowing Context) {
         connection.probedAt = context.now - context.policy.probeInterval
     }
@@ -124,8 +124,9 @@ extension Node {
             let lastChange = trust.lossTracker.changeSeenAt
             let markerChange = observe(info, isHandshake: false, askedAt: sentAt, into: &batch)
             if !trust.needsPrimaryCheck(batch.policy) { trust.primaryCheck.confirm(at: sentAt) }
-            // This probe may be the one that reads back a marker we have just written. In that case, do not write the
-            // marker again, even if it is missing. The next regular probe retries the write.
+            // Write the data-loss marker if the node has no valid one, unless this probe was sent to verify our
+            // previous write. A node that rejects the write would otherwise cause an endless loop. The next regular
+            // probe retries the write.
             let wasReadBack = exchange(&connection.isReadingBack, with: false)
             if let markerChange, !wasReadBack { writeMarker(markerChange, into: &batch) }
             handleDataLoss(since: lastChange, into: &batch)
@@ -163,9 +164,8 @@ extension Node {
 // MARK: - Primary checks
 
 extension Node {
-    /// When the open connection will have been silent for too long. If a dial starts after this time and succeeds, the
-    /// client replaces the connection: the server is alive, so the connection must be dead (for example, dropped by a
-    /// NAT).
+    /// The time from which a silent connection may be replaced. If a new connection is started after this time and
+    /// succeeds, the server is alive. The old connection must then be dead (for example, dropped by a NAT).
     private func replaceableFrom(_ policy: Policy) -> Instant {
         guard inFlight.isStalled else { return .distantFuture }
         // Wait longer if this connection is new and its first commands are still unanswered. The server is then
@@ -179,8 +179,9 @@ extension Node {
         guard dialer.lateAt == nil else { return .distantFuture }
         let forReplacement = trust.primaryCheck.due(from: replaceableFrom(policy), policy: policy)
         guard trust.needsPrimaryCheck(policy) else { return forReplacement }
-        // Give a slow server extra time to reply before dialing again. `latest` limits this wait, because the server
-        // may have been replaced in a failover. A holder must then reach the new primary before the quarantine ends.
+        // Give a slow server extra time to reply before opening a new connection, but only until `latest`. The silence
+        // may also mean a failover, and a holder must then restore its key on the new primary before that server starts
+        // to grant locks.
         let latest = inFlight.lastAnswerAt + policy.times.reaction * 2 / 3
         let overdueAt = max(
             inFlight.waitingSince + policy.dialSpacing, min(inFlight.waitingSince + inFlight.usualDelay(policy), latest)
@@ -196,8 +197,8 @@ extension Node {
     /// a different server. Otherwise confirms that the connected server is still the primary.
     mutating func confirmOrDisconnect(by dial: Dial, info: ServerInfo, into batch: inout Batch) {
         guard let seen = trust.lossTracker.seen else { return }
-        // A copy of a PostgreSQL server can look like the original here, because a dial to PostgreSQL does not read the
-        // data-loss marker. So compare the server names too.
+        // Compare the server names too, to tell a PostgreSQL server from a copy of it. `isUnchanged` may miss the
+        // difference, because this connection to PostgreSQL does not read the data-loss marker.
         let isSameProcess = info.name == nil || seen.name == nil || info.name == seen.name
         guard isSameProcess, trust.lossTracker.isUnchanged(info) else {
             // If another server has taken over, invalidate the data-loss marker on the old server, which will miss all

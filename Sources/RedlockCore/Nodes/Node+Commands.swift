@@ -8,8 +8,8 @@ extension Node {
         case queued
         /// The command is a release that is not sent now: it either waits in the ``Outbox`` or is unnecessary.
         case notAsked
-        /// The command was not sent, and this failure is the node's vote. A command that fails with `timedOut` stays
-        /// queued, and is sent when the node has caught up.
+        /// The command was not sent, and the caller counts this failure as the node's vote. If the failure is
+        /// `timedOut`, the command stays queued, and is sent once the node has answered its overdue commands.
         case failed(Vote.Failure)
     }
 
@@ -37,8 +37,8 @@ extension Node {
 
     /// Decides whether to send, queue or refuse a command on this node.
     ///
-    /// While the node is connected, a repair is either sent or refused, never queued. A queued repair could delay other
-    /// commands, and would have to be removed when its lease ends.
+    /// A repair (a command that restores a lease's missing key) is never queued while the node is connected. In the
+    /// queue, it could delay other commands, and would have to be removed when its lease ends.
     mutating func submit(_ pending: PendingCommand, into batch: inout Batch) -> Submission {
         let content = pending.content
         guard !content.command.isRelease else { return submitRelease(pending, into: &batch) }
@@ -54,8 +54,8 @@ extension Node {
         case .stalled, .silent:
             // The node is stalled. Fail an acquire at once, because the attempt would run out of time in the queue.
             if content.command.isAcquire || content.isOptionalRepair { return .failed(.stalled) }
-            // Queue the command until the stalled node catches up. Only a reclaim is sent at once, because it must
-            // arrive before the node's quarantine ends.
+            // Queue the command until the node has answered its overdue commands. The exception is a command that
+            // restores a key after a data loss. It is sent at once, to arrive before the node grants locks again.
             guard isRepair else {
                 queued.append(pending)
                 _ = queued.markLate()
@@ -96,14 +96,15 @@ extension Node {
         return .send
     }
 
-    /// Sends the queued commands in order, and stops at the first one that needs a newer ``PrimaryCheck``. Sends
-    /// nothing while the node is stalled.
+    /// Sends the queued commands in order. Stops at the first command that must wait until the server is confirmed as
+    /// the primary again (``PrimaryCheck``). Sends nothing while the node is stalled.
     ///
     /// - Parameter isWanted: Whether a command is still needed.
     mutating func sendQueued(isWanted: (Purpose) -> Bool, into batch: inout Batch) {
         guard !queued.isEmpty, isConnected, !inFlight.isStalled else { return }
-        // If a probe is due, send it first. On a slow node, the last primary check may be too old by the time the votes
-        // arrive. The probe's reply arrives before the votes, and can confirm the primary again.
+        // If a probe (a request for the server's info) is due, send it first. Votes count only if the server was
+        // recently confirmed as the primary, and on a slow node that confirmation may expire before they arrive. The
+        // probe's reply arrives just before the votes, and can renew the confirmation.
         probeIfDue(into: &batch)
         while !queued.isEmpty, trust.isConfirmed(at: queued.since, policy: batch.policy) {
             let (pending, wasLate) = queued.removeFirst()

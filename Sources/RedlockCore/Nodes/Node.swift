@@ -145,8 +145,9 @@ extension Node {
             return result(.alias, expectedBy: .distantFuture)
         case .connected(let connection):
             let outageStart = connection.unconfirmedSince ?? inFlight.outageStart(context.policy)
-            // Queued commands may be waiting for a slow primary check on a SQL server. If they have waited longer than
-            // the connect timeout, report an outage. Requests then keep waiting until the check's dial times out.
+            // Report an outage if commands have been queued for longer than the connect timeout. They may be waiting
+            // for a new connection that confirms the primary, which can be slow on a SQL server. The outage makes
+            // requests keep waiting until that connection attempt times out.
             let primaryCheckEnd = queued.since + context.policy.connectTimeout < now ? dialer.lateAt : nil
             let end = outageStart.map { $0 + context.policy.outageWindow } ?? primaryCheckEnd
             guard inFlight.isStalled else { return result(.ready, expectedBy: end) }
@@ -190,8 +191,8 @@ extension Node {
                 of: dial, reason: error.text, kind: error.kind == .replica ? .turnedAway : .denied, into: &batch)
         case .success(let info):
             dialer.endAll(&batch)
-            // A node that is connected now was already connected when this dial started, so the dial is a primary
-            // check. (All dials are cancelled whenever a connection opens or closes.)
+            // If the node is already connected, this new connection was opened to check that the server is still the
+            // primary. It cannot be a leftover reconnect attempt: those are cancelled when a connection opens.
             let canSelect = !isConnected || batch.policy.stores[index].canSelectAnyDial
             if isConnected { confirmOrDisconnect(by: dial, info: info, into: &batch) }
             // If this dial cannot become the command connection, leave the switch, and close the dial below.
@@ -234,8 +235,8 @@ extension Node {
         guard !isConnected else { return failPrimaryCheck(reason: reason, isDenied: kind == .denied, into: &batch) }
         fail(queued.removeAll(), with: .unreachable(reason), into: &batch)
         dialer.backOff(from: dial.startedAt, at: &batch.context)
-        // Requests wait for this node if it was reached before, is starting up, or hangs during the handshake.
-        // Otherwise they do not wait, because the node may have been down for a long time.
+        // Decide whether requests should wait for this node to come back. They wait if the node was reached before, is
+        // starting up, or is slow to connect. Any other node may have been down for a long time.
         let isLate = dial.startedAt + batch.policy.dialTimeout(of: index) <= batch.now
         let isExpected = trust.lossTracker.seen != nil || kind == .notReady || isLate
         let end = downtime?.expectedBack ?? dial.startedAt + batch.policy.outageWindow

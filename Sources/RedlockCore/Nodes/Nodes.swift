@@ -173,8 +173,8 @@ extension Nodes {
         return context.policy.quorum.isMet(by: free) || !context.policy.quorum.isMet(by: present)
     }
 
-    /// One failure for each node, to explain why an attempt or a renewal was never sent. Used when too few nodes had
-    /// capacity.
+    /// Returns a failure for each node: unreachable, stalled or overloaded. The failures are reported when an attempt
+    /// or a renewal was never sent, because too few nodes could take more commands.
     func failuresWithoutCapacity(at context: borrowing Context) -> [NodeFailure] {
         all.map { node in
             switch nodes[node].availability(at: context).status {
@@ -349,7 +349,7 @@ extension Nodes {
 // MARK: - Time
 
 extension Nodes {
-    /// See ``Node/deadline(isHolding:policy:)``.
+    /// When the node's next timer is due; see ``Node/deadline(isHolding:policy:)``.
     func deadline(of node: Int, isHolding: Bool, policy: Policy) -> Instant {
         nodes[node].deadline(isHolding: isHolding, policy: policy)
     }
@@ -368,8 +368,8 @@ extension Nodes {
 extension Nodes {
     func owedReleases(of node: Int) -> Int { nodes[node].outbox.owedReleases }
 
-    /// Makes a probe due now on every connected node. This speeds up a shutdown, which waits until a probe shows that
-    /// the replicas have the last writes.
+    /// Schedules an immediate probe (a request for the server's info) on every connected node. This speeds up a
+    /// shutdown, which waits until a probe shows that the replicas have the last writes.
     mutating func hurryProbes(at context: borrowing Context) {
         for node in all where nodes[node].isConnected { nodes[node].hurryProbe(at: context) }
     }

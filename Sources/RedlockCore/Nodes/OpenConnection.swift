@@ -5,7 +5,8 @@ struct OpenConnection: Sendable {
     var probedAt: Instant
     /// Whether the next probe reads back a data-loss marker that this client has just written.
     var isReadingBack = false
-    /// When commands began to fail because the primary check could not connect; nil if they are not failing.
+    /// When commands began to fail because no new connection could be opened to confirm that the server is still the
+    /// primary. Nil if commands are not failing for that reason.
     var unconfirmedSince: Instant?
 
     init(_ dial: Dial, at now: Instant) {

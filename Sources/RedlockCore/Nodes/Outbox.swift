@@ -76,8 +76,8 @@ struct Outbox: Sendable {
         case .write: break
         default: return false
         }
-        // The write is kept only to be resent after a data loss. With the quarantine off, the client does not detect
-        // data loss, so do not keep the write.
+        // Keep the write so that it can be resent after a data loss. Skip this if the quarantine is off, because the
+        // client then ignores data loss. Also skip a release that found no key.
         guard context.policy.quarantines, answer.vote != .missing else { return false }
         forgetOldWrites(at: context.now)
         answered.append((write, context.now))
@@ -148,8 +148,9 @@ struct Outbox: Sendable {
 }
 
 extension Command {
-    /// This command, prepared for resending. A release that deletes the key uses ``Command/ScriptMode/loaded``. Other
-    /// writes are unchanged: they are rare, and always include their script source.
+    /// This command, prepared for resending. A release that deletes the key includes its script source unless the
+    /// server is known to have cached the script. Other writes are unchanged: they are rare, and always include the
+    /// source.
     fileprivate var loadingScript: Command {
         guard verb == .release() else { return self }
         var command = self

@@ -35,7 +35,7 @@ struct PendingCommand: Sendable {
     }
 
     let content: Content
-    /// The broadcast that waits for the reply; nil if there is none.
+    /// The broadcast (one command sent to several nodes) that waits for this node's reply; nil if there is none.
     var broadcast: BroadcastID?
     let sentAt: Instant
     var deadline: Instant

@@ -9,7 +9,7 @@
 struct Backlog: Sendable {
     enum Admission {
         case attempt(Int), renewal(Int)
-        /// There is nothing to send yet: a renewal was only moved back in the backlog.
+        /// Nothing to send from this call: the first renewal was postponed, because it would probably finish too late.
         case none
     }
 
@@ -35,8 +35,8 @@ struct Backlog: Sendable {
         !isEmpty || !nodes.hasCapacity(at: context, waitsForStalled: false)
     }
 
-    /// An attempt's timeout in the backlog is at least this long, even if the caller does not want to wait for the
-    /// lock. Otherwise a short burst would make such requests fail.
+    /// Returns the minimum timeout of an attempt in the backlog. It applies even if the caller does not want to wait
+    /// for the lock, so that a short burst of load does not fail the request.
     static func shortestWait(_ policy: Policy) -> Nanoseconds {
         policy.nodeTimeout * Limits.timeoutsInBacklog
     }
@@ -89,9 +89,9 @@ struct Backlog: Sendable {
         if let (due, index) = renewals.first {
             let lostAt = table[index].machine.lease.lossInstant(context.policy)
             let ttl = table[index].machine.lease.ttl
-            // A renewal is urgent once the lease is halfway from its last confirmation to being lost. Urgent renewals
-            // are sent before all attempts. So this process stops acquiring new leases when its renewals need more than
-            // half of the nodes' capacity.
+            // A renewal is urgent once half of the time between the lease's last confirmation and its loss has passed.
+            // Urgent renewals are sent before all attempts, so a process that falls behind with its renewals stops
+            // acquiring new leases.
             let isUrgent = due - now < now - table[index].keys.latest.start
             if onlyRenewals || attempts.count == 0 || isUrgent || !wasLastTurnRenewal {
                 wasLastTurnRenewal = true

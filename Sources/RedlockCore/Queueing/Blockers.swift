@@ -47,8 +47,8 @@ struct Blockers: Sendable {
         }
     }
 
-    /// Whether a quorum of nodes names the same holder, or a quorum has earlier waiters. The nodes in `others` are
-    /// counted as if they had given the same answer.
+    /// Whether a quorum of nodes names the same holder, or a quorum has earlier waiters. The nodes in `others` count
+    /// toward any of these quorums. Pass the nodes that have not replied yet to learn whether a quorum is possible.
     ///
     /// While clients migrate from one node list to another, a quorum of either list is enough, because the holder may
     /// be configured with only one of the lists.

@@ -30,14 +30,15 @@ struct Companions: Sendable {
         return !isRefused && asking.count + 1 < window && canAllBeGranted(with: want)
     }
 
-    /// Whether the lock has room for one more holder in mode `want`, even if the head of the queue and all its
-    /// ``Companions`` are granted.
+    /// Whether the lock has room for one more holder in mode `want`, even if all parallel attempts from this local
+    /// queue succeed. Always false for an exclusive lock.
     func canAllBeGranted(with want: Want) -> Bool { want != .whole && asking.count + 1 < want.permits ?? .max }
 
-    /// Makes a session a companion. Returns false if the session already is a companion.
+    /// Records that a queued session is making an attempt in parallel with the head of the queue. Returns false if this
+    /// was already recorded.
     mutating func add(_ index: Int) -> Bool { asking.insert(index).inserted }
 
-    /// Removes a session from the companions. Returns whether the session was a companion.
+    /// Stops counting a session as making a parallel attempt. Returns false if the session was not counted.
     @discardableResult
     mutating func remove(_ index: Int) -> Bool { asking.remove(index) != nil }
 

@@ -16,8 +16,8 @@ struct InFlightLimit: Sendable {
     /// latency, not queueing.
     private var fastest = Nanoseconds.forever
     private var loweredAt = Instant.distantPast
-    /// The number of replies that arrived on time since a lowered limit was last raised. When this count reaches
-    /// `size`, the limit rises by one.
+    /// Counts the on-time replies while the limit recovers from an overload. When the count reaches `size`, the limit
+    /// rises by one and the count restarts.
     private var timelyAnswers = 0
 
     init(_ limits: ClosedRange<Int> = Limits.inFlightLimit) {

@@ -16,9 +16,9 @@ struct LocalQueue: Sendable {
     var hasOverdue = false
     /// The most recent refusal by the nodes; nil after a grant or split votes.
     var latestRefusal: SharedRefusal?
-    /// The start of this process's current, uninterrupted use of the lock. On stores without wait queues, a process
-    /// that has used the lock for too long backs off, to give other processes a chance. The value is reset to
-    /// `distantFuture` when the process backs off in this way or is refused.
+    /// The time since which this process has used the lock without a break. On stores without wait queues, a process
+    /// that has used the lock for too long backs off, to give other processes a chance. That backoff, or a refusal,
+    /// resets the value to `distantFuture`.
     var busySince = Instant.distantFuture
     /// The nodes on which this process is subscribed to the resource's channels; nil if the process is not listening
     /// for this resource.

@@ -25,8 +25,9 @@ struct LocalQueues: Sendable {
     /// The queue membership of each session, by session index.
     private var members: [Member] = []
     private var wants: [Want] = []
-    /// The sessions that are alone on their resource, keyed by ``ResourceKey/shortDigest``, which takes less memory
-    /// than the key. Never iterate over this dictionary, because its order differs between runs.
+    /// The indices of the sessions that are alone on their resource and have no ``LocalQueue``. To save memory, the
+    /// dictionary key is a 32-bit hash of the resource key. Never iterate over this dictionary: its order differs
+    /// between runs.
     private var uncontended: [Int32: Int32] = [:]
     private var turns = Deque<(index: Int, Turn)>()
     /// The indices of the local queues whose head has left.
@@ -190,8 +191,8 @@ extension LocalQueues {
         if let entry = queueIndex(of: index), !isCompanion(index) { queues[entry].latestRefusal = nil }
     }
 
-    /// Caches a refusal for the other requests in the local queue. Returns true if the refused session is not the head
-    /// of the queue, but made its attempt in parallel (see ``Companions``). That session now waits in the queue again.
+    /// Caches a refusal for the other requests in the local queue. Returns true if the refused session made its attempt
+    /// from behind the head of the queue (see ``Companions``). That session now waits for its turn again.
     mutating func recordRefusal(_ index: Int, refusal: Refusal, askedAt: Instant) -> Bool {
         guard let entry = queueIndex(of: index) else { return false }
         queues[entry].busySince = .distantFuture
@@ -212,7 +213,7 @@ extension LocalQueues {
         queues[entry].latestRefusal = nil
     }
 
-    /// Accesses ``LocalQueue/hasOverdue`` of the local queue that contains this session.
+    /// Whether a request in this session's local queue has passed its deadline; see ``LocalQueue/hasOverdue``.
     subscript(hasOverdueWith index: Int) -> Bool {
         get { queueIndex(of: index).map { queues[$0].hasOverdue } ?? false }
         set { if let entry = queueIndex(of: index) { queues[entry].hasOverdue = newValue } }

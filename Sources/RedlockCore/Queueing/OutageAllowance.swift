@@ -23,7 +23,7 @@ struct OutageAllowance: Sendable {
         max(end, context.now) + (allowance - spent(by: request, at: context))
     }
 
-    /// Returns the part of the allowance that is used up.
+    /// Returns how much of the request's extra waiting time for outages is used up.
     ///
     /// Any time past the request's deadline counts as used. Otherwise a slow server could keep the request waiting
     /// forever.

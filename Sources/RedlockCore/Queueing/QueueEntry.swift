@@ -5,8 +5,8 @@
 /// by the nodes' clocks.* Each attempt renews the queue entry, so the entry of a dead waiter expires. A ``WaitQueue``
 /// can only refuse, so losing a queue affects fairness but never safety.
 struct QueueState: Sendable {
-    /// The queue entry that is sent with the commands of the latest attempt. The entry's order is `last` until the
-    /// nodes' clocks are known.
+    /// The queue entry that is sent with the commands of the latest attempt. Its sort key is the request's arrival time
+    /// by the nodes' clocks. Until those clocks have been read, the entry sorts behind all waiters.
     private(set) var entry = WaitQueue.Entry()
     /// The number of waiters ahead, as last reported in a `queued` event.
     private var reportedAhead: Int?

@@ -1,8 +1,8 @@
 // Diagnostic details that are added to a refusal. No decision depends on them.
 
 extension Refusal {
-    /// Marks the votes of recovering nodes as `failed` in this refusal. Does nothing unless the attempt was refused
-    /// only because those votes did not count toward the quorum.
+    /// Explains an attempt that failed only because grants from recovering nodes did not count. (A node is recovering
+    /// for a while after it may have lost locks.) The refusal then shows those nodes as quarantined.
     mutating func explainRecovery(
         of recovering: NodeSet, in tally: Tally, for workload: Workload, effects: borrowing Effects
     ) {

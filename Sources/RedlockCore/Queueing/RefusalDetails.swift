@@ -3,7 +3,7 @@
 /// The votes alone decide that an attempt has failed. The details in the nodes' replies decide which error the caller
 /// gets, and whether a retry is useful: ``Blockers`` distinguishes a real holder from split votes.
 struct RefusalDetails: Sendable {
-    /// Whether the nodes' refusals name a blocker. The reply to a plain SET does not.
+    /// Whether the nodes' refusals say which holder or waiter blocks the request. False for a plain SET.
     private var areExplained = false
     private(set) var blockers = Blockers()
     /// The number of consecutive attempts that ended in split votes, including the current attempt once it has failed.
@@ -14,8 +14,8 @@ struct RefusalDetails: Sendable {
     /// Refusals that arrive after the attempt has failed do not change this set.
     private var awaited = NodeSet()
 
-    /// Resets the details for a new attempt that is not a plain SET. The count of split votes and the permits known to
-    /// be held are kept.
+    /// Clears the previous attempt's details, except for the count of split votes and the permits known to be held. Not
+    /// called for an attempt that uses a plain SET.
     mutating func beginAttempt() {
         var next = RefusalDetails()
         next.areExplained = true

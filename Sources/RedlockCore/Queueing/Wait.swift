@@ -95,8 +95,8 @@ extension Sessions {
         return SharedRefusal(behind: table[head])
     }
 
-    /// Returns the lock mode of the first session in the local queue, as an array of one element. The array is empty if
-    /// that session is no longer waiting, or is past its deadline.
+    /// Returns the lock mode that the head of this session's local queue is waiting for, as an array of one element.
+    /// The array is empty if the head is no longer waiting, or is past its deadline.
     private func waitingHead(for index: Int, at now: Instant) -> [Want] {
         guard let head = localQueues.head(for: index), table[head].machine.isUndecided,
             now < table[head].request.deadline
@@ -116,8 +116,8 @@ extension Sessions {
         hurryHead(of: index, at: effects.context)
     }
 
-    /// Shortens the backoff or the backlog timeout of the first session in the local queue, if a request behind it is
-    /// past its deadline. That request needs the result of the first session's next attempt before it can finish.
+    /// Shortens the wait of the first session in the local queue, if a request behind it has passed its deadline. That
+    /// request cannot finish until the first session's next attempt shows whether the lock is free.
     private mutating func hurryHead(of index: Int, at context: borrowing Context) {
         guard localQueues[hasOverdueWith: index], let head = localQueues.head(for: index) else { return }
         switch table[head].wait {
@@ -223,8 +223,8 @@ extension Sessions {
         case nil: return
         case .granted: recordGrant(to: index, effects: &effects)
         case .refused(let refusal):
-            // `recordRefusal` returns true if the session is still in the local queue (see ``Companions``). The session
-            // has ended, so remove it now. Otherwise the queue could give it another turn.
+            // The session has ended. If it made its attempt from behind the head of the local queue (see
+            // ``Companions``), remove it from the queue now, so that it is not told to try again.
             if recordRefusal(refusal, of: index, effects: &effects) { localQueues.leave(index) }
         case .retry(let refusal):
             permits.giveBack(index)
@@ -256,8 +256,8 @@ extension Sessions {
         if table[index].request.mode.hasSharedHolders { localQueues.leave(index) }
     }
 
-    /// Shares a refusal with the other requests in the local queue. Split votes are not shared, unless the refusal
-    /// reports them as an outage.
+    /// Shares a refusal with the other requests in the local queue. A refusal caused by split votes does not prove that
+    /// the lock is held, so it is shared only if it is reported as an outage.
     ///
     /// - Returns: Whether the session made its attempt while still in the local queue (see ``Companions``), and now
     ///   waits there again.
@@ -334,8 +334,8 @@ extension Sessions {
         tryNow(index, effects: &effects)
     }
 
-    /// Shortens the backoff of the waiters that can no longer be notified and must poll. Their next attempt removes
-    /// them from the nodes' wait queues.
+    /// Switches the waiters that can no longer receive notifications to polling, by shortening their backoff. Their
+    /// next attempt normally removes them from the nodes' wait queues.
     mutating func beginPolling(effects: inout Effects) {
         for head in localQueues.listeningHeads where mustPoll(head, effects: effects) {
             guard case .backoff = table[head].wait else { continue }

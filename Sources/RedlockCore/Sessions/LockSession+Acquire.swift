@@ -27,8 +27,8 @@ extension LockSession {
         return askAllNodes(command, effects: &effects)
     }
 
-    /// Takes over the lease that a ticket describes, in a single attempt with the ticket's owner ID. The attempt sends
-    /// `extend`, which never creates a key, so an adoption cannot steal another client's lock.
+    /// Takes over another process's lease, in a single attempt with that lease's owner ID. The attempt sends `extend`,
+    /// which never creates a key, so it cannot steal a lock from an unrelated client.
     mutating func adopt(_ adoption: Adoption, effects: inout Effects) -> Outcome? {
         precondition(request.maximumAttempts == 1, "an adoption must have exactly one attempt")
         self.adoption = adoption
@@ -43,7 +43,7 @@ extension LockSession {
         return askAllNodes(command, effects: &effects)
     }
 
-    /// Fails an attempt that the ``Backlog`` could not admit in time. No command is sent.
+    /// Fails an attempt that could not be sent in time because the nodes are too busy (see ``Backlog``).
     mutating func failWithoutCapacity(effects: inout Effects) -> Outcome? {
         machine.beginAttempt(as: effects.newOwnerID(), at: effects.context)
         refusals.beginAttempt()
@@ -133,8 +133,8 @@ extension LockSession {
         leaveQueuesAsSharedHolder(on: attempt.tally.declined, effects: &effects)
     }
 
-    /// Removes a reader or permit holder from the wait queues of the nodes that refused it. The lease may last long,
-    /// and the stale queue entries would block other clients meanwhile.
+    /// After a read lock or a permit is granted, removes the request from the wait queues of the nodes that refused it.
+    /// Otherwise the stale queue entries would block other clients that could share the lock.
     private func leaveQueuesAsSharedHolder(on refusing: NodeSet, effects: inout Effects) {
         if machine.isHeld, request.mode.hasSharedHolders { queue?.leave(on: refusing, for: request, effects: &effects) }
     }
@@ -251,8 +251,8 @@ extension LockSession {
         guard effects.policy.hasQueues, refusal.reason == .heldByAnother, !refusal.isSplit else {
             return false
         }
-        // To join the wait queues, the request needs a reading of the nodes' clocks. Retry immediately if this was the
-        // first attempt, which reads the clocks, or if a reading is now available.
+        // The request has not joined the wait queues yet. Joining needs a sort key, which comes from the nodes' clocks.
+        // Retry immediately if the sort key is known, or after the first attempt, which reads the clocks.
         guard queue?.hasEntries == true else { return machine.attempt.number == 1 || queue?.entry.order != .last }
         let id = id
         queue?.reportPosition(of: id, after: refusal, effects: &effects)

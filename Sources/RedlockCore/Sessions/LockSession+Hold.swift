@@ -43,7 +43,7 @@ extension LockSession {
         carryOut(machine.recordRenewalFailures(failed, at: &effects.context), effects: &effects)
     }
 
-    /// Records a node's vote on a renewal, and reclaims the key if the node has lost data.
+    /// Records a node's vote on a renewal. If the node has lost data, tries to restore the key there (see ``Reclaim``).
     ///
     /// - Parameter reply: The command's verb and the node's reply; nil if there was no reply.
     mutating func recordRenewalVote(
@@ -176,8 +176,8 @@ extension LockSession {
 // MARK: - Loss of the lease
 
 extension LockSession {
-    /// Declares the lease lost immediately unless a quorum has the key, because another client could acquire the lock
-    /// at any moment.
+    /// Declares the lease lost if `nodesWithKey` is not a quorum. The loss is immediate, because another client could
+    /// then acquire the lock at any moment.
     private mutating func loseUnlessQuorum(_ nodesWithKey: NodeSet, reason: Loss.Reason, effects: inout Effects) {
         if machine.isHeld, !effects.policy.quorum.isMet(by: nodesWithKey) {
             lose(reason, effects: &effects)

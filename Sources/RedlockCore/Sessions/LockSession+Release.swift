@@ -51,8 +51,8 @@ extension LockSession {
         effects.answer(.foundGone(id, loss))
     }
 
-    /// Handles the release timer. A plain release just ends. A release that must keep the key (see ``MinimumHold``) is
-    /// retried until its time limit, on the nodes that failed and are responsive again.
+    /// Handles the release timer. An ordinary release stops waiting for replies. A release that must keep the key (see
+    /// ``MinimumHold``) is retried until its time limit, on the nodes that failed and are responsive again.
     mutating func retryOrEndRelease(effects: inout Effects) {
         guard minimumHold.planRetry(ttl: request.ttl, at: effects.context) else {
             if effects.now < minimumHold.end { effects.answer(.minimumHoldNotKept(id)) }

@@ -63,8 +63,8 @@ struct LockSession: Sendable {
         case .attempt(_, let number): number == machine.attempt.number && (machine.isAcquiring || machine.isHeld)
         case .raise(_, let number, let round):
             wants(.attempt(id, number: number)) && round == machine.attempt.fencing?.raises
-        // Send the latest renewal even if it is already decided. The reply confirms one more node, or reveals a key
-        // that must be reclaimed.
+        // Send the latest renewal even if the other nodes have already decided its result. The reply shows whether this
+        // node still has the key, or the key must be restored.
         case .extend(_, let round): machine.isHeld && round == machine.lease.rounds
         case .lookup: machine.isUndecided
         case .repair: false

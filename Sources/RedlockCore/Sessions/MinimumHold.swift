@@ -4,7 +4,7 @@
 /// another client may repeat the work. The rule: *retry the release until a quorum has kept the key, for at most one
 /// TTL.* Any two quorums share a node, so no other client can then acquire the lock.
 struct MinimumHold: Sendable {
-    /// The time at which the kept key expires.
+    /// The end of the minimum hold time, at which the key expires. Set only if the release keeps the key.
     private(set) var end = Instant.distantPast
     private var giveUpAt = Instant.distantPast
     private(set) var nextTry = Instant.distantFuture

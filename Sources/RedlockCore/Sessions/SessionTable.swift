@@ -13,8 +13,8 @@ struct SessionTable: Sendable {
         var isHeld = false
     }
 
-    /// The highest generation. An index that reaches it is never reused, because a repeated session ID could release
-    /// the wrong lease.
+    /// The maximum number of times that an index is reused. After that, session IDs would repeat, and a stale ID could
+    /// release the wrong lease.
     var lastGeneration = UInt32.max
     /// The maximum number of sessions. Only tests change this limit.
     var capacity = Limits.sessions

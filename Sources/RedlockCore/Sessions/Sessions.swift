@@ -100,8 +100,8 @@ extension Sessions {
             table[index].recordRenewalVote(vote, reply: reply, from: node, round: round, effects: &effects)
         case .repair(_, let round): table[index].recordRepair(vote, from: node, round: round, effects: &effects)
         case .lookup:
-            // Ignore this reply to a holder lookup if the session has returned to the local queue (see ``Companions``).
-            // The first session in that queue now provides the result.
+            // This reply says who holds the lock. Ignore it if the session is behind the head of its local queue (see
+            // ``Companions``), because the session now waits for the head's result.
             if !localQueues.isQueued(index),
                 let refusal = table[index].recordLookup(reply?.answer, from: node, policy: effects.policy)
             {
@@ -146,8 +146,8 @@ extension Sessions {
         case .listenerFailed: beginPolling(effects: &effects)
         case .subscription(let id?, isConfirmed: false): localQueues.forgetSubscription(of: id, on: node)
         case .subscription(let id, _):
-            // Treat the new subscription as a notification, because a release may have been published before the
-            // subscription took effect.
+            // Wake the first waiter as if the lock had been released. It may have missed a release that was published
+            // before the subscription took effect.
             if let head = id.flatMap(localQueues.head) { notify(head, by: node, effects: &effects) }
         case .received(let message, let name):
             for head in localQueues.heads(listeningTo: name) {

@@ -116,8 +116,7 @@ extension NodeAddress {
             throw Self.error("a URL can list at most \(Self.mostMembers) members")
         }
         guard Set(members).count == members.count else { throw Self.error("the URL lists a member twice") }
-        // Sort the hosts, so that their order in the URL does not change how the node is identified in lease tickets
-        // and node lists.
+        // Sort the hosts, so that URLs with `a,b` and `b,a` identify the same node.
         members.sort { $0.description < $1.description }
         self.init(endpoint: members[0], otherMembers: Array(members.dropFirst()))
     }
@@ -203,8 +202,8 @@ extension NodeAddress {
         return number
     }
 
-    /// Splits the text at the last `@`. Searches bytes instead of characters, because an `@` followed by a combining
-    /// mark is a different `Character`, but must still separate the password from the printable host.
+    /// Splits the text at the last `@` byte. A search by `Character` would miss an `@` that is followed by a combining
+    /// mark. The password would then be parsed as part of the host, which is printed in messages.
     static func splitAtLastAt(_ text: Substring) -> (before: Substring?, after: Substring) {
         guard let index = text.utf8.lastIndex(of: UInt8(ascii: "@")) else { return (nil, text) }
         return (text[..<index], text[text.utf8.index(after: index)...])

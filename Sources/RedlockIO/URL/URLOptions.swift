@@ -51,8 +51,8 @@ struct URLOptions {
 
     var forLibpq: [String: String] { URLOption.forLibpq.reduce(into: [:]) { $0[$1.name] = values[$1] } }
 
-    /// Returns a setting that the URL can specify in two places: as `option`, or in another part of the URL. `other` is
-    /// the value from that other part, or empty. Throws if the URL has two different values.
+    /// Returns a setting that can be given as an option or elsewhere in the URL, such as `?db=2` or the path `/2`.
+    /// `other` is the value from elsewhere, or empty. Throws if the URL has two different values.
     func value(of option: URLOption, or other: String) throws(NodeAddress.ParseError) -> String? {
         guard !other.isEmpty else { return values[option] }
         guard values[option, default: other] == other else {

@@ -1,4 +1,5 @@
-/// A parsed URL scheme: the node's store, its layout, and whether TLS is required.
+/// A parsed URL scheme: the node's store, its layout (server, Unix socket, Sentinels or cluster), and whether TLS is
+/// required.
 struct URLScheme {
     enum Layout {
         case server, socket, sentinels, cluster
@@ -19,8 +20,8 @@ struct URLScheme {
         "": .server, "unix": .socket, "socket": .socket, "sentinel": .sentinels, "cluster": .cluster,
     ]
 
-    /// Parses `STORE`, `STORE+SUFFIX`, or a Redis layout without the store, such as `unix`. Returns nil for an unknown
-    /// scheme.
+    /// Parses a scheme such as `redis`, `redis+sentinel` or `unix`. A scheme that names no store means Redis. Returns
+    /// nil for an unknown scheme.
     init?(_ text: Substring) {
         var words = text.lowercased().trimmingPrefix("jdbc:").split { "+-".contains($0) }
         guard let first = words.first, words.joined().allSatisfy({ $0.isLetter || $0.isNumber || $0 == "_" }) else {
@@ -29,8 +30,8 @@ struct URLScheme {
         if Self.stores[first] != nil { words.removeFirst() }
         store = Self.stores[first, default: .redis]
         requiresTLS = !Self.tlsWords.isDisjoint(with: [first] + words)
-        // Ignore the suffix for stores other than Redis, because frameworks put the name of their database driver
-        // there.
+        // Only Redis takes its layout from the suffix. For other stores, frameworks put the name of their database
+        // driver there, as in `postgresql+asyncpg`.
         guard let layout = store == .redis ? Self.layouts[words.joined()] : .server else { return nil }
         self.layout = layout
     }

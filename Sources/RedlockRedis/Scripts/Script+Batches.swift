@@ -52,8 +52,8 @@ extension Script {
         """)
 
     /// Lua code that reads the values of all lock keys with `MGET`. If `MGET` is not permitted, the code falls back to
-    /// `GET`, so that the batch does not fail. The releases of a failed batch are resent, and could arrive after newer
-    /// acquires of the same keys.
+    /// `GET`, so that the batch does not fail. After a failed batch, its releases would be resent individually, and
+    /// could arrive after newer acquires of the same keys.
     static let batchHelpers = """
         local count = #ARGV[1] / \(OwnerID.digits)
         local results = {}

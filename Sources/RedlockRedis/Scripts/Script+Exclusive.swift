@@ -106,8 +106,9 @@ extension Script {
         return state
         """)
 
-    /// Sets the lock keys that are free or reserved for a waiter, and extends the keys that have our owner ID. `SET NX`
-    /// is not enough: it also fails if the key was set by an earlier command of ours whose reply was lost.
+    /// Restores a held lock on a node that may be missing its keys. Sets each key that is free or reserved for a
+    /// waiter, and extends each key that has our owner ID. `SET NX` is not enough, because it fails even if the key is
+    /// already ours, for example after a lost reply.
     ///
     /// - KEYS: the lock keys.
     /// - ARGV: the value of the lock; the TTL in ms.

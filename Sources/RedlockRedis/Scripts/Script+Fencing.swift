@@ -67,8 +67,8 @@ extension Script {
         return type(highest) == 'table' and highest or propose(count, count, ARGV[2], highest)
         """)
 
-    /// Performs one step of deleting old fencing counters: raises the low-water mark to the cutoff, and deletes the
-    /// given counters that are at or below the cutoff.
+    /// Performs one step of deleting old fencing counters. A step raises the low-water mark (the value used in place of
+    /// a missing counter) to the cutoff, and then deletes the given counters that are at or below the cutoff.
     ///
     /// Each step is atomic, so a counter is deleted only after the low-water mark covers it. If the mark is already
     /// higher, counters above the cutoff are still kept, because the mark may be wrong and an operator may lower it.

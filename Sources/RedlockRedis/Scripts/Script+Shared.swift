@@ -160,8 +160,8 @@ extension Script {
         return redis.status_reply('OK')
         """)
 
-    /// Extends the TTL of a reader or a permit holder, and never shortens it. A repair also adds the holder if it is
-    /// missing.
+    /// Extends the TTL of a reader or a permit holder, and never shortens it. With the argument `repair`, also restores
+    /// a holder that is missing on this node.
     ///
     /// - KEYS: the lock key; its holders.
     /// - ARGV: the value of the lock; the ``Want``; the TTL in ms; the permit's number, or `r` for a reader; `repair`

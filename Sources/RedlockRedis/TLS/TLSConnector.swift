@@ -60,7 +60,8 @@ final class TLSConnector {
     private var resumption = TLSResumption()
     #endif
 
-    /// Returns nil if the address does not use TLS, or if the store's client library handles TLS itself.
+    /// Creates the connector for a Redis node that uses TLS. Returns nil for any other node: the client libraries of
+    /// the other stores handle TLS themselves.
     init?(for address: NodeAddress) {
         guard address.store == .redis, let settings = address.tls, case .tcp(let host, _) = address.endpoint else {
             return nil

@@ -17,6 +17,8 @@ final class TLSSession: TransportSecurity {
     private let name: String
     private var isEstablished = false
 
+    /// Creates the client side of a TLS connection, ready for the handshake.
+    ///
     /// - Parameter host: The host name to verify the certificate against, unless `settings.serverName` is set.
     init(
         _ context: TLSContext, settings: TLSSettings, host: String, resumption: TLSResumption

@@ -34,8 +34,8 @@ final class ClusterLookup: Lookup {
 
     func start(_ finish: @escaping Completion) {
         self.finish = finish
-        // Query several members at once, unless a member (`informant`) replied to the last lookup. `take()` clears
-        // `informant`, so that if this lookup hangs, the next one queries several members.
+        // If a host from the URL (`informant`) replied to the last lookup, start with that host alone. Otherwise query
+        // several members at once. `take()` clears `informant`, so the next lookup queries several if this one hangs.
         let asksOthers = known.informant.take() == nil
         urlQuery = ask(candidates.removeFirst(), isOfURL: true)
         for _ in 1..<Self.width where asksOthers { askNext() }

@@ -36,9 +36,9 @@ package struct KeySpace: Hashable, Sendable {
     package var marker: [UInt8] { tag + prefix + DataLossMarker.name.utf8 }
     package var slot: Int { HashSlot.of(marker) }
 
-    /// The key of the low-water mark of the fencing counters. If all other keys share a hash tag, this key gets the
-    /// same tag, so that it is on the same shard. This matters even without a cluster, because a proxy may shard the
-    /// keys.
+    /// The key of the low-water mark, the value that is used in place of a missing fencing counter. If all other keys
+    /// share a hash tag, this key gets the same tag, so that it is on the same shard. This matters even without a
+    /// cluster, because a proxy may shard the keys.
     package var lowWaterMark: [UInt8] {
         let ownTag = HashSlot.tag(of: marker).map { [UInt8]("{".utf8) + $0 + "}".utf8 }
         return (ownTag ?? []) + Command.lowWaterMarkKey.utf8

@@ -4,7 +4,8 @@ package import RedlockIO
 /// The cached topology of one node, shared by all of a client's connections to that node. Use this class only on the
 /// event loop.
 final class KnownServers {
-    /// Maximum number of lookups per second. Further lookups fail without contacting a server.
+    /// Maximum number of times per second that the node's primary is looked up. Further lookups fail without contacting
+    /// a server.
     static let lookupsPerSecond = 20
 
     let connectors: Connectors
@@ -13,11 +14,11 @@ final class KnownServers {
     var isCluster = false
     /// Cluster members that the last lookup discovered, which are queried in addition to the members in the URL.
     var members: [SlotMap.Member] = []
-    /// The cluster member that answered the last lookup. It is one of those listed in the URL. Nil if a connection has
-    /// failed since that lookup.
+    /// The host from the cluster URL that replied to the last `CLUSTER SLOTS` lookup. The next lookup asks this host
+    /// first. Nil if a connection has failed since that reply.
     var informant: NodeAddress.Endpoint?
-    /// The latest query to one of the cluster members in the URL. The query stays open after the lookup ends. If the
-    /// member replies late, it can still become the ``informant``, which the next lookup asks first.
+    /// The last `CLUSTER SLOTS` query to a host from the URL. The query stays open even if another cluster member
+    /// replies first, so that a late reply can still set ``informant``.
     var urlQuery: Query?
     /// Called when a Sentinel announces a new primary. If nil, the client does not subscribe to these announcements.
     var onSwitch: ((NodeAddress.Endpoint) -> Void)?

@@ -21,6 +21,8 @@ enum PartitionCheck {
         case unknown(ConnectionFailure)
     }
 
+    /// Returns the commands that store the number of partitions (`SET NX`) and read it back (`GET`).
+    ///
     /// - Parameter isReadOnly: Whether to only read the number of partitions, without storing this client's number if
     ///   the key is missing.
     static func questions(_ keys: KeySpace, isReadOnly: Bool) -> [[[UInt8]]] {

@@ -60,7 +60,7 @@ final class Query {
     /// Whether the connection is open, and all questions are answered.
     var isIdle: Bool { answer == nil && !socket.isClosed }
 
-    /// Sends the questions. After ``start(onMessage:answer:)``, call it only while ``isIdle``.
+    /// Sends this query's commands. To repeat them on the open connection, wait until ``isIdle`` is true.
     func askAgain(answer: @escaping Completion) {
         var formatter = CommandFormatter()
         self.answer = answer

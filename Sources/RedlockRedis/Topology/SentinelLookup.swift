@@ -9,8 +9,8 @@ internal import RedlockPlatform
 /// Sentinels, so the Sentinels that missed it are too few to agree on the former primary.
 ///
 /// The URL may list only some of the Sentinels. So each Sentinel is also asked how many Sentinels it can reach. A
-/// Sentinel that reaches fewer than half cannot confirm the primary. The server is then accepted as the primary only if
-/// all its replicas still follow it.
+/// Sentinel that reaches fewer than half is cut off. If all the Sentinels that agree on a server are cut off, that
+/// server is accepted only if all its replicas still follow it.
 final class SentinelLookup: Lookup {
     private let address: NodeAddress
     private let name: String

@@ -1,7 +1,8 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Polls the Sentinels to detect a failover to a replica that is missing from the primary's own list.
+/// Polls the Sentinels to detect a failover that the old primary cannot notice, because the promoted replica was no
+/// longer connected to it.
 ///
 /// Sentinels remember a replica that is gone, and may promote it if it comes back. If a network partition cuts the
 /// client off together with the old primary, the client cannot see this failover on its open connection. So an extra
@@ -14,8 +15,8 @@ internal import RedlockIO
 final class SentinelWatch {
     private static let interval = Nanoseconds.seconds(1)
     private static let lifetime = Nanoseconds.milliseconds(1_500)
-    /// The client keeps polling the Sentinels for this long after its last probe (connection check). So a recent result
-    /// is available even if requests are rare.
+    /// How long the client keeps polling the Sentinels after it last checked its connection to the primary. This keeps
+    /// the result fresh for the next check, even if lock requests are rare.
     private static let idleTime = Nanoseconds.seconds(16)
 
     private let loop: EventLoop

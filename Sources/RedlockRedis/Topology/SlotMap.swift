@@ -17,6 +17,8 @@ struct SlotMap {
     /// reply comes first, if the reply lists it.
     private(set) var members: [Member] = []
 
+    /// Parses a reply to `CLUSTER SLOTS`. Throws if the reply is an error, or is not an array.
+    ///
     /// - Parameter sender: The cluster member that sent the reply.
     init(_ reply: Reply, from sender: NodeAddress.Endpoint) throws(ConnectionFailure) {
         if case .error(let text) = reply {

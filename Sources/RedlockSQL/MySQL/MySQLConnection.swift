@@ -43,13 +43,13 @@ internal import RedlockIO
     /// transaction.
     private var statementIndices: ArraySlice<Int?> = []
     private var results: [SQLResult] = []
-    /// The result of ``MySQLStatements/server``.
+    /// The identity of the server that ran the last transaction (see ``MySQLStatements/server``).
     private var server: SQLResult?
     private var dialect = MySQLStatements.Dialect()
     /// The index of ``SQLStatement/serverInfo`` in the current transaction.
     private var serverInfoIndex: Int?
-    /// Whether the last server info reported a replica. If so, a ``MySQLStatements/heartbeat`` is sent before the next
-    /// server info query.
+    /// Whether the server had replicas at the last server info query. If so, a dummy write precedes the next such
+    /// query, so that the server notices a disconnected replica (see ``MySQLStatements/heartbeat``).
     private var hasReplicas = false
 
     var canListen: Bool { false }
@@ -127,8 +127,8 @@ extension MySQLConnection {
         guard case .idle = phase else { return }
         phase = .running
         serverInfoIndex = statements.firstIndex(of: .serverInfo)
-        // Reset `hasReplicas`, so that a failed heartbeat is not repeated. The next server info query then runs without
-        // a heartbeat, so it can succeed and report what is wrong with the server.
+        // Clear `hasReplicas` until this transaction succeeds. If the heartbeat (a dummy write) fails, the next server
+        // info query then runs without it, and can report what is wrong with the server.
         let needsHeartbeat = serverInfoIndex != nil && exchange(&hasReplicas, with: false)
         var texts = (needsHeartbeat ? [MySQLStatements.heartbeat] : []) + ["START TRANSACTION", MySQLStatements.server]
         var statementIndices: [Int?] = texts.map { _ in nil }

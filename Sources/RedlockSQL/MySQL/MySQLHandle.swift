@@ -54,8 +54,8 @@ internal import RedlockPlatform
         return handle
     }
 
-    /// Connects, and returns whether that succeeded. Uses the non-blocking API, because the blocking call does not
-    /// reveal when the DNS lookup finished.
+    /// Connects, and returns whether that succeeded. Blocks, but uses the library's non-blocking API in order to record
+    /// when the DNS lookup finishes (`resolvedAt`).
     private func open(host: String, port: UInt16, as address: NodeAddress) -> Bool {
         let texts: [String?] = [host, address.user, address.password, address.databaseName]
         return unsafe withCStrings(texts.map { $0 ?? "" }) { copies in

@@ -36,7 +36,7 @@ enum MySQLStatements {
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
     /// A dummy write that lets the server notice a disconnected replica. The statement changes the unused expiry of the
-    /// table's version row, unless another client has just done so.
+    /// table's version row (the row with the empty key), unless another client has just done so.
     ///
     /// In a failover, the promoted replica disconnects from the old primary. The old primary notices this only after it
     /// has tried to send the replica two writes. On an idle server without the dummy write, those two writes would be a

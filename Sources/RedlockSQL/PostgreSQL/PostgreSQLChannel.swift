@@ -7,8 +7,8 @@ internal import RedlockCore
 /// subscriber holds a shared advisory lock on the channel's number. A releasing client detects subscribers by trying to
 /// acquire that lock exclusively. That is cheap, whereas reading `pg_locks` copies every lock of the server.
 package struct PostgreSQLChannel {
-    /// The advisory lock that stands for all channels. Only ``PostgreSQLSubscriptions/counted`` subscriptions of a
-    /// connection get their own advisory lock. Further subscriptions share this lock.
+    /// The advisory lock that means "any channel may have a subscriber". While it is held, every release sends a
+    /// NOTIFY. A connection uses this lock for its subscriptions beyond the limit ``PostgreSQLSubscriptions/counted``.
     static let anyChannel = Int64(bitPattern: "redlock: any channel".utf8.digest)
 
     package let number: Int64
@@ -58,7 +58,7 @@ struct PostgreSQLSubscriptions {
     mutating func remove(_ key: [UInt8]) -> [PostgreSQLCall] {
         let channel = PostgreSQLChannel(key)
         let unlisten = PostgreSQLCall.text("UNLISTEN \"\(channel.name)\"")
-        // A refused subscription holds no advisory lock, so there is nothing to unlock.
+        // Skip the unlock if the key was never subscribed, as when the client's subscription limit was exceeded.
         guard keys.removeValue(forKey: channel.name) != nil else { return [unlisten] }
         return [unlisten, locks("unlock", channel: channel, isCounted: countedKeys.remove(key) != nil)]
     }

@@ -20,13 +20,14 @@ internal import RedlockIO
     private let loop: EventLoop
     private let connector: SQLConnector<PostgreSQLHandle>
     private let handler: (SQLEvent) -> Void
-    /// Whether this connection is only for a primary check. Such a connection prepares no statements, and runs one
-    /// transaction, which reads the server's identity.
+    /// Whether this connection only checks that the address still leads to the same primary. Such a connection prepares
+    /// no statements, and runs one transaction, which reads the server's identity.
     private let isForPrimaryCheck: Bool
     private var phase = Phase.dialling
     private var handle: PostgreSQLHandle?
     private var socket: ForeignSocket?
-    /// One flag for each pending result, oldest first. The flag is true for the last result of a statement.
+    /// For each pending query result, oldest first: whether to keep it. One ``SQLStatement`` may need several queries,
+    /// and only the last query's result is kept.
     private var expected: ArraySlice<Bool> = []
     private var isRunning = false
     private var results: [SQLResult] = []
@@ -124,7 +125,8 @@ extension PostgreSQLConnection {
     }
 
     private func prepare(_ process: SQLResult) {
-        // Detect a pooler by its fake process ID, which differs from the ID that the server reports.
+        // Detect a pooler such as PgBouncer: it announces a fake process ID on connect, which differs from the result
+        // of `pg_backend_pid()`.
         isPooled = process[0] != Int64(unsafe libpq.PQbackendPID(connection))
         guard !isPooled else { return becomeOpen() }
         phase = .preparing

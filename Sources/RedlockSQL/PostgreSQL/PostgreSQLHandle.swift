@@ -48,8 +48,8 @@ internal import RedlockCore
         guard let pointer = unsafe pointer else { throw DialFailure("out of memory") }
         let handle = unsafe PostgreSQLHandle(pointer, resolvedAt: resolvedAt)
         _ = unsafe libpq.PQsetNoticeReceiver(pointer, { _, _ in }, nil)
-        // Make error messages include the SQLSTATE code. Connect errors need the code too, so the connection is opened
-        // step by step: libpq's blocking connect would finish before this option can be set.
+        // Make error messages include the SQLSTATE code. This option is set before the connection opens, so that it
+        // covers connect errors too. libpq's blocking connect would not allow that, hence the polling loop below.
         _ = unsafe libpq.PQsetErrorVerbosity(pointer, PQERRORS_VERBOSE)
         var step = PGRES_POLLING_WRITING
         while step != PGRES_POLLING_OK {

@@ -166,7 +166,8 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// A SQL expression for the row's fencing counter, or for the low-water mark if the row has no counter.
+    /// A SQL expression for the row's fencing counter. A row without a counter uses the table's low-water mark, which
+    /// stands in for all deleted counters.
     private var highest: String {
         """
         CASE WHEN number > 0 THEN number
@@ -174,9 +175,9 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// A SQL expression that is 5 if another transaction is changing the row, and null otherwise. The value caps the
-    /// key's reported remaining time at 5 ms, so that a waiter retries soon. The change may be a release, and the
-    /// waiter may have subscribed too late for its notification.
+    /// A SQL expression that caps a key's reported remaining time: 5 ms if another transaction is changing the row, and
+    /// otherwise null (no cap). The cap makes a waiter retry soon. That is needed because the change may be a release,
+    /// and the waiter may have subscribed too late to be notified.
     ///
     /// How the test works:
     ///
@@ -257,8 +258,8 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// A shorter server info query for primary checks, with the same columns. The query does not read the table, so the
-    /// ``PostgreSQLTrust`` check is not needed.
+    /// A cheaper server info query with the same columns, used to check that the address still leads to the same
+    /// primary. The query does not read the table, so it needs no check for untrusted code (``PostgreSQLTrust``).
     var identity: String {
         """
         SELECT CASE WHEN NOT pg_is_in_recovery() AND current_setting('transaction_read_only')::bool THEN '\(Self.readOnly)' END,

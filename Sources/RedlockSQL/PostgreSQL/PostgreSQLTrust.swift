@@ -30,8 +30,9 @@ enum PostgreSQLTrust {
         """
     }
 
-    /// A SQL expression for the schema's owner, which must be a trusted role. For the schema `public`, the table's
-    /// owner is used instead. That schema needs no check, because it is created together with the database.
+    /// A SQL expression for the schema's owner, which must be a trusted role. The schema `public` is exempt, because it
+    /// is created together with the database. For that schema, the expression returns the table's owner, who is checked
+    /// anyway.
     private static let schemaOwner = "CASE WHEN nspname = 'public' THEN relowner ELSE nspowner END"
 
     private static let hasUntrustedOwner = """
@@ -44,8 +45,8 @@ enum PostgreSQLTrust {
         OR rolbypassrls OR EXISTS (SELECT FROM pg_auth_members WHERE member = me.oid)))
         """
 
-    /// A SQL condition that is true if the table may have code attached. User-defined column types (OID 16384 and
-    /// above) are included, because they may have check constraints.
+    /// A SQL condition that is true if using the table may run user-defined code, such as a trigger or a rule.
+    /// User-defined column types (OID 16384 and above) are included, because they may have check constraints.
     private static let hasCode = """
         (relkind <> 'r' OR relchecks > 0 OR relrowsecurity OR EXISTS (
         SELECT FROM pg_trigger WHERE tgrelid = own.oid

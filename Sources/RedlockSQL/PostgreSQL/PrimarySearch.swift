@@ -14,8 +14,8 @@ enum PrimarySearch {
     /// The time to wait for the other hosts after the first writable host has replied. An unresponsive standby adds
     /// this delay to each dial.
     private static let timeout = Nanoseconds.milliseconds(500)
-    /// The interval between retries of a host that failed or was read-only, and may be promoted soon. Such retries
-    /// happen while the search waits for another host that hangs.
+    /// The interval between retries of a host that failed or was read-only. The host may be promoted while the search
+    /// is still waiting for another, unresponsive host.
     private static let retryInterval = Nanoseconds.seconds(2)
     /// The highest timeline that this process has seen, for each node and cluster.
     private static let highestTimelines = Locked<[String: Int64]>([:])

@@ -18,8 +18,8 @@ struct ClockWatch: Sendable {
     /// The shortest time between two samples.
     static let interval = Nanoseconds.seconds(1)
 
-    /// The baseline for detecting a clock jump: the lowest ``lead(of:at:policy:)`` measured since the last jump. A
-    /// sample gives only a range for the lead, so its upper bound is used.
+    /// The baseline for detecting a clock jump: the smallest lead of the node's clock over ours since the last jump
+    /// (see ``lead(of:at:policy:)``). Network delay makes each sample a range, and the upper bound is stored.
     ///
     /// New samples are compared with this baseline, not with the previous sample, so that many small jumps add up and
     /// are detected.

@@ -45,11 +45,11 @@ struct DataLossTracker: Sendable {
     @Boxed private(set) var seen: ServerInfo?
     /// When this client last noticed that the node's server or data set had been replaced.
     private(set) var changeSeenAt = Instant.distantPast
-    /// The data loss that starts this client's quarantine of the node, whether or not the marker was stored. Holds the
-    /// latest possible time of the loss, so that the quarantine never ends too early.
+    /// The node's last data loss, from which this client measures its own quarantine. It is set even if the marker
+    /// could not be stored. The time is the latest possible estimate, so that the quarantine never ends too early.
     private(set) var loss = DataLoss()
-    /// The data loss from which other clients measure their quarantine. A reclaim must arrive before that quarantine
-    /// ends, so this holds the earliest possible time of the loss.
+    /// The node's last data loss as other clients see it. A holder must restore its key before their quarantine ends,
+    /// so the time is the earliest possible estimate.
     private(set) var sharedLoss = DataLoss()
     /// The ID of the last marker that this client tried to store; nil once the node has a valid marker.
     var proposedID: UInt64?
@@ -119,9 +119,9 @@ struct DataLossTracker: Sendable {
         sharedLoss = DataLoss(cause: marker.cause, noticedAt: askedAt - age)
         let noticedAt = context.now - age
         if isNew, before != nil {
-            // Start the quarantine at the time in the marker, unless the marker is older than `lastContact`. In that
-            // case, the address has moved to a server whose marker is left over from an earlier data loss, so start the
-            // quarantine now.
+            // The server or its data has changed, so start a quarantine, normally from the time in the marker. But a
+            // marker from before our last contact with the previous server describes an earlier data loss. In that
+            // case, start the quarantine now.
             let start = noticedAt < lastContact ? context.now : noticedAt
             loss = loss.followed(by: max(marker.cause, .lostData), at: start, policy: context.policy)
         } else if before?.ownMarker == nil, marker.id != proposedID, marker.cause != .declaredEmpty {

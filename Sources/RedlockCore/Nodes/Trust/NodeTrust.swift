@@ -35,7 +35,7 @@ struct NodeTrust: Sendable {
 
     var aliasEnd: Instant { alias?.until ?? .distantFuture }
 
-    /// The next time at which a quarantine or an alias expires.
+    /// When the node's quarantine ends or its ``Alias`` status must be checked again, whichever comes first.
     var deadline: Instant { min(aliasEnd, quarantineEnd ?? .distantFuture) }
 
     /// Returns true once for each quarantine, at the first call after the quarantine has ended.
@@ -68,8 +68,8 @@ struct NodeTrust: Sendable {
         return lossTracker.writeError == nil ? quarantine.until : .distantFuture
     }
 
-    /// The reason to ignore a grant of this command; nil if a grant would count. A command whose grant would be ignored
-    /// is not sent.
+    /// Returns why a grant of this command would be ignored: the node is in quarantine, or is the same server as
+    /// another node. Returns nil if a grant would count. Only then is the command worth sending.
     ///
     /// Background repairs are also refused during the quarantine after a data loss, because the lost data may include
     /// another client's grant of the same lock. The next renewal would find the repaired key, and wrongly count it as a
@@ -97,8 +97,8 @@ struct NodeTrust: Sendable {
         // If this node is an alias (a second address of another node's server), ignore its vote on a release. Otherwise
         // that server would vote twice.
         if case .verb(.release) = operation { return alias.map { .failed(.sameServer(as: $0.first)) } ?? vote }
-        // Ignore the node's grants if it has rejected the write of the data-loss marker. The quarantine may seem to be
-        // over, but the next probe restarts it if the marker is missing.
+        // Ignore the node's grants if it has rejected the write of the data-loss marker, even if the quarantine seems
+        // to be over. The quarantine restarts when the next probe finds the marker still missing.
         if let error = lossTracker.writeError, content.command.isAcquire, vote.isOurs {
             return .failed(.errorReply(error))
         }
@@ -137,8 +137,9 @@ struct NodeTrust: Sendable {
     }
 
     private mutating func beginQuarantine(after before: DataLossTracker, into batch: inout Batch) {
-        // Reset the clock watch if the server has changed, because the new server has a different clock. The difference
-        // may make keys expire early, but the node grants no new locks during the quarantine that starts here.
+        // Discard the clock samples if the server has changed, because the new server has a different clock. If that
+        // clock is ahead, keys may expire early, but the node grants no new locks during the quarantine that starts
+        // here.
         if lossTracker.seen?.incarnation != before.seen?.incarnation { clock = ClockWatch() }
         let isWorse = lossTracker.loss.cause > before.loss.cause
         let isNew = quarantineEnd == nil || lossTracker.changeSeenAt != before.changeSeenAt || isWorse

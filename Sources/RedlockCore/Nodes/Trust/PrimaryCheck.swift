@@ -51,8 +51,8 @@ struct PrimaryCheck: Sendable {
         return min(triedAt + Limits.dialIntervalWithEvidence, max(overdueAt, withoutEvidence))
     }
 
-    /// When to dial next, for a caller that needs a successful dial at or after `instant`. Returns the distant future
-    /// if there has already been such a dial.
+    /// When to open the next connection, in order to confirm the primary at or after `instant`. Returns the distant
+    /// future if a connection has already confirmed it since then.
     func due(from instant: Instant, policy: Policy) -> Instant {
         reachedAt < instant ? max(instant, triedAt + policy.dialSpacing) : .distantFuture
     }
@@ -68,11 +68,11 @@ struct PrimaryCheck: Sendable {
         confirmedAt = max(confirmedAt, instant)
     }
 
-    /// Handles a change of the server process. Resets the expected number of replicas, unless the uptime shows that the
-    /// server started after the last successful check.
+    /// Handles a change of the server process. Normally resets the expected number of replicas. The number is kept if
+    /// the new process started after the last successful check.
     ///
-    /// Such a server may be the old primary after a restart, and its replica may have been promoted in the meantime.
-    /// The client must still expect that replica, so that its absence is seen as a possible failover.
+    /// A process that started so recently may be the old primary after a restart, whose replica has been promoted in
+    /// the meantime. The client must still expect that replica, so that its absence is seen as a possible failover.
     mutating func observeNewServer(uptime: Nanoseconds?, at now: Instant) {
         // Add 1 s, because the uptime is accurate only to a second.
         if let uptime, confirmedAt < now - uptime + .seconds(1) { return }

@@ -16,8 +16,8 @@
 struct VetoTimeout: Sendable {
     /// The time at which all nodes have finished recovering from data loss.
     var recoveryEnd = Instant.distantPast
-    /// The time until which new attempts need this node's grant, even though the node has timed out. Applies only to
-    /// attempts that rely on the grant of a recovering node.
+    /// Until this time, new attempts need this node's grant even though the node has timed out. This applies only to
+    /// attempts whose majority depends on a node that recently lost data.
     private(set) var mustGrantUntil = Instant.distantPast
 
     /// Returns a command's deadline, extended up to the default node timeout while any node is recovering.
