@@ -53,14 +53,15 @@ public final class Redlock: Sendable {
     /// An unreachable node is not an error here: the client keeps reconnecting in the background.
     ///
     /// - Parameters:
-    ///   - nodes: 1 to 15 URLs, each for a different server: `redis://[[user]:password@]host[:port][/database]`, the
-    ///     same with `rediss://` if the package trait `TLS` is on (``Configuration/tls``), or
-    ///     `unix://[[user]:password@]/path[?db=database]`. With the package trait `PostgreSQL`, nodes may also be
-    ///     `postgres://[user[:password]@]host[:port]/database`, with the trait `MySQL` the same with `mysql://`, and
-    ///     with the trait `Etcd` `etcd://[user:password@]host[:port]`. A list may mix different stores. Sentinels are
-    ///     `redis+sentinel://[[user]:password@]a:26379,b:26379,c:26379/NAME[/database]`. A cluster is the URL of any
-    ///     member, or `redis+cluster://a,b,c`. `valkey://` and `valkeys://` mean the same as `redis://` and
-    ///     `rediss://`.
+    ///   - nodes: 1 to 15 URLs, each for a different server. A list may mix stores.
+    ///     - Redis: `redis://[[user]:password@]host[:port][/database]`, or the same with `valkey://`.
+    ///     - Redis over TLS (package trait `TLS`): `rediss://` or `valkeys://`. See ``Configuration/tls``.
+    ///     - Unix socket: `unix://[[user]:password@]/path[?db=database]`.
+    ///     - Sentinels: `redis+sentinel://[[user]:password@]a:26379,b:26379,c:26379/NAME[/database]`.
+    ///     - Redis Cluster: the URL of any member, or `redis+cluster://a,b,c`.
+    ///     - PostgreSQL (trait `PostgreSQL`): `postgres://[user[:password]@]host[:port]/database`.
+    ///     - MySQL (trait `MySQL`): the same with `mysql://`.
+    ///     - etcd (trait `Etcd`): `etcd://[user:password@]host[:port]`.
     ///   - configuration: The client's settings. A value out of range is an error.
     /// - Throws: ``RedlockError`` with the code `invalidArgument`, or with `system` if the process may not open another
     ///   file descriptor.
@@ -70,8 +71,8 @@ public final class Redlock: Sendable {
         try self.init(nodes: NodeList(nodes), configuration: configuration)
     }
 
-    /// Creates a client from a ``NodeList``, which may have an old and a new list. Otherwise the same as the
-    /// initializer that takes URLs.
+    /// Creates a client from a ``NodeList``, which supports replacing nodes. Otherwise the same as the initializer that
+    /// takes URLs.
     ///
     /// - Throws: ``RedlockError`` with the code `invalidArgument` or `system`.
     public convenience init(nodes: NodeList, configuration: Configuration = Configuration()) throws(RedlockError) {
@@ -176,18 +177,20 @@ extension Redlock {
     ///
     /// If the lease cannot be kept, `body` is cancelled ``Configuration/lossMargin`` before the lease expires, so
     /// `body` must respond to cancellation. The function then throws `lost`, whatever `body` returned or threw. It also
-    /// throws `lost` if the release finds that the lock is gone. ``shutdown()`` also cancels `body`. If `body` still
-    /// returns under a valid lock, the function returns its value; if it throws, the function throws `shutDown`. Both
-    /// errors carry the outcome of `body` in ``RedlockError/bodyResult``.
+    /// throws `lost` if the release finds that the lock is gone.
     ///
-    /// Stalls, reconnects and quarantines do not count towards `wait`; cancellation interrupts these waits. On Redis by
-    /// default, acquiring takes at most 11 s longer than `wait`: 5 s for unreachable nodes, the
-    /// ``Configuration/quarantine``, and a final attempt of 3 s. Once an outage has lasted 10 s, calls fail at the end
-    /// of `wait`. On overloaded nodes, the final attempt may first wait 2 s for capacity.
+    /// ``shutdown()`` also cancels `body`. If `body` still returns under a valid lock, the function returns its value.
+    /// If `body` throws, the function throws `shutDown`. Both `lost` and `shutDown` carry the outcome of `body` in
+    /// ``RedlockError/bodyResult``.
     ///
-    /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference (on
-    /// macOS, from 26.4). If the lease expires before `body` can start, because this process was paused, the function
-    /// waits for the lock again until the same deadline.
+    /// The call can outlast `wait` while nodes are slow, reconnecting or in quarantine. Cancellation still interrupts
+    /// the call. On Redis with the default settings, the extra time is up to 11 s: 5 s for unreachable nodes, 3 s of
+    /// ``Configuration/quarantine``, and 3 s for a final attempt. Overloaded nodes can add another 2 s. Once an outage
+    /// has lasted 10 s, calls fail at the end of `wait`.
+    ///
+    /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference (which
+    /// on macOS requires 26.4). If the lease expires before `body` can start, because this process was paused, the
+    /// function waits for the lock again until the same deadline.
     ///
     /// - Parameters:
     ///   - resource: The resource to lock, or several: `["a", "b"]` (see ``Resource``).
@@ -376,14 +379,16 @@ extension Redlock {
     /// Shuts the client down: waiting calls fail, holders are told to stop, and the connections are closed. No `lost`
     /// event is reported.
     ///
-    /// The bodies of locks, jobs and leaders are cancelled, and their locks are renewed until the bodies have stopped,
+    /// The client cancels the `body` closure of each lock, job and leader. It renews each lock until the body stops,
     /// however long that takes. If the body of `withLock` still returns under a valid lock, the call returns its value.
-    /// The other calls throw `shutDown`. A lease from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)`` is not renewed any
-    /// more: release it, or the function waits until it expires.
+    /// In all other cases, the call that ran the body throws `shutDown`.
     ///
-    /// The function returns when all leases have ended, and the nodes have confirmed the releases or 3 s have passed.
-    /// Retrying a release can add 5 s (13 s on SQL servers). Retrying to store a run's success or a minimum hold can
-    /// add one TTL. When called from a body, the function starts the shutdown without waiting for it.
+    /// A lease from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)`` is not renewed any more: release it, or the function
+    /// waits until it expires.
+    ///
+    /// The function waits until all leases have ended. It then waits up to 3 s for the nodes to confirm the releases.
+    /// Retries can add 5 s for a release (13 s on SQL servers), or one TTL for storing a run's success or a minimum
+    /// hold. A call from inside a body only starts the shutdown, and returns at once.
     ///
     /// If you never call this function, the client shuts down in the background once it and its leases are deallocated.
     public func shutdown() async {

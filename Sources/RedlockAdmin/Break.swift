@@ -4,13 +4,13 @@ package import RedlockCore
 package struct Break: Sendable {
     package struct AmbiguousOwnerID: Error {}
 
-    /// The holder's name, as most nodes report it.
+    /// The holder's name. If the nodes disagree, the most common name is used.
     package let label: String
-    /// The release commands to send to all nodes. Each command changes the key only if the owner ID matches.
+    /// The release commands to send to all nodes. They affect only the holder with the chosen owner ID.
     package private(set) var commands: [Command] = []
 
-    /// Builds the release commands for the owner ID that begins with `digits`. Searches the lock's holders first, and
-    /// then clients whose key is on too few nodes for a quorum. Returns nil if no node has a matching owner ID.
+    /// Builds the release commands for the owner ID that begins with `digits`; nil if no node has such an ID. Searches
+    /// the lock's holders first, and then the owner IDs that lack a quorum.
     ///
     /// - Parameter keys: Each node's report on the key; nil for a node that did not answer.
     package init?(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], digits: String) throws(AmbiguousOwnerID) {

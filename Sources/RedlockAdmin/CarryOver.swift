@@ -3,12 +3,11 @@ package import RedlockCore
 /// Whether a key must be copied to the new nodes when the node list changes. Only long-lived keys need copying: locks
 /// with a long TTL, and keys that are kept until a minimum hold time ends.
 package enum CarryOver: Hashable, Sendable {
-    /// There is nothing to copy: no lock on this key outlasts the recovery period (the time until a new node's grants
-    /// count fully).
+    /// There is nothing to copy. No exclusive lock with a finite TTL lasts until the new nodes are fully trusted.
     case nothing
-    /// A quorum of the new list already has the key, for the lock's full remaining time.
+    /// A quorum of the new node list already has the key, for the lock's full remaining time.
     case complete(Command)
-    /// The key is on enough nodes to block other clients, but not yet on a quorum of the new list.
+    /// The key must be copied. It blocks other clients now, but no quorum of the new node list has it yet.
     case needed(Command)
     /// The key may need copying, as in ``needed(_:)``. But some nodes are unreachable, so it is unknown whether the key
     /// is a held lock or just a leftover on a minority of the nodes.
@@ -31,8 +30,8 @@ package enum CarryOver: Hashable, Sendable {
         func nodes(lasting time: Nanoseconds) -> NodeSet {
             report.nodes.filter { (keys[$0]?.remaining ?? .zero) >= time }
         }
-        // Find out for how long the key will block other clients. They are blocked as long as too few nodes are both
-        // reachable and free to make a quorum.
+        // Find out for how long the key will block other clients. They need a quorum of reachable nodes that do not
+        // have the key.
         let times = report.nodes.compactMap { keys[$0].map { min($0.remaining, Limits.copiedKeyTime) } }
         let longest = times.filter { quorum.isOutOfReach(without: nodes(lasting: $0).union(silent)) }.max()
         guard let ownerID = report.value?.owner?.ownerID, let time = longest else {
@@ -41,8 +40,8 @@ package enum CarryOver: Hashable, Sendable {
         }
         let command =
             Command(.verb(.repair(milliseconds: time.millisecondsRoundedUp)), key: key, ownerID: ownerID)
-        // The key was not set on all nodes at the same moment, so its expiry differs between nodes. Count a node as
-        // having the key even if its copy expires early, by up to `recovery`.
+        // The nodes set the key at different moments, so their copies expire at different times. Tolerate a difference
+        // of up to `recovery`.
         let having = nodes(lasting: time - recovery)
         let isConfirmed = quorum.isOutOfReach(without: having)
         let isComplete = Quorum(nodes: keys.count, lists: lists.suffix(1)).isMet(by: having)
@@ -60,8 +59,8 @@ package enum CarryOver: Hashable, Sendable {
 }
 
 extension KeyReport {
-    /// Whether the key is an exclusive lock whose remaining TTL is finite and longer than `recovery`. During a node
-    /// list change, such a lock still exists when clients stop using the old list.
+    /// Whether the key is an exclusive lock with a finite TTL that outlasts a change of the node list. `recovery` is
+    /// the time until a new node's grants count fully.
     fileprivate func outlives(_ recovery: Nanoseconds) -> Bool {
         switch value {
         case .lock: remaining > recovery && remaining < .forever

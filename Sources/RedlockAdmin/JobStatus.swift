@@ -12,7 +12,7 @@ public struct JobStatus: Hashable, Sendable {
         public let run: String
         /// The attempt number: 1 plus the number of earlier failures of the same run.
         public let number: Int
-        /// Whether this is the last attempt that the retry policy of the process allows for the run.
+        /// Whether this attempt's retry policy allows no further attempt at the run.
         public let isLastAllowed: Bool
         /// The name of the process that made the attempt (`Redlock.Configuration.holder`); empty if the process has no
         /// name.
@@ -23,7 +23,7 @@ public struct JobStatus: Hashable, Sendable {
         public let duration: Duration?
         /// The reason why the attempt failed; nil if the attempt has not failed.
         public let failure: String?
-        /// The exit code of a failed command; otherwise nil.
+        /// The exit code of a failed `redlock run` attempt (76 if the lock was lost); otherwise nil.
         public let exitCode: Int32?
     }
 
@@ -37,15 +37,14 @@ public struct JobStatus: Hashable, Sendable {
     public let lastSuccess: Attempt?
     /// The last attempt that failed or whose process died; nil if there is none.
     public let lastFailure: Attempt?
-    /// The name of the last skipped run (the first, if several were skipped in a row); nil if no run was skipped.
+    /// The name of the last skipped run, if any. If several runs were skipped at once, this names the first.
     public let lastSkipped: String?
 }
 
 extension Redlock {
     /// Reads the record of a job from all nodes. The call is read-only and takes up to three round trips.
     ///
-    /// - Returns: Nil if no run of a job with this name has ever begun or been skipped, or the nodes have lost its
-    ///   record. Plain locks have no record.
+    /// - Returns: Nil if the nodes have no record of a started or skipped run. Plain locks have no record.
     /// - Throws: `RedlockError` with the code `unavailable` if too few nodes answer, or `invalidArgument` if the name
     ///   is empty, too long or reserved, or if several names are given.
     public func jobStatus(of resource: some ResourceConvertible) async throws(RedlockError) -> JobStatus? {

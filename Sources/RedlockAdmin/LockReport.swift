@@ -13,7 +13,7 @@ package struct LockReport: Hashable, Sendable {
         /// Nobody holds the lock, and the next client can acquire it. Some nodes still have a key from an attempt in
         /// progress, a dead client or a lost lease.
         case leftover
-        /// Nobody holds the lock, but so many nodes have a key that nobody can acquire it until some keys expire.
+        /// Nobody holds the lock, but too few nodes are free for a quorum until some keys expire.
         case split
         /// Nobody holds the lock, and the nodes reserve it for the first request in their wait queue.
         case reserved
@@ -22,27 +22,28 @@ package struct LockReport: Hashable, Sendable {
     }
 
     package private(set) var state: State
-    /// The stored value of the lock's holder. If there is no holder, this is the value that most nodes have (the first,
-    /// if there is a tie). ``nodes`` lists the nodes that have this value.
+    /// The stored value of the lock's holder. If there is no holder, this is the most common value. ``nodes`` lists the
+    /// nodes that have this value.
     package private(set) var value: StoredValue?
     package private(set) var nodes = NodeSet()
     /// The value of each holder. Shared locks and semaphores can have several holders.
     package private(set) var holders: [StoredValue] = []
-    /// The key's whole value on one of ``nodes``. Unlike ``value``, it includes all readers or permit holders. If these
-    /// nodes disagree on the kind of lock, the most common kind is chosen.
+    /// The whole value of the key, including all readers or permit holders. If ``nodes`` disagree about the kind of
+    /// lock, the most common kind wins.
     package private(set) var key: StoredValue?
-    /// The maximum time that this state can last if nobody extends, releases or acquires the lock. The time is
-    /// `forever` for keys without an expiry, and zero in states that are not listed here.
+    /// The maximum time that this state can last if nobody extends, releases or acquires the lock. Keys without an
+    /// expiry last `forever`.
     ///
     /// - `held`: until fewer than a quorum of nodes have the key.
     /// - `split` and `reserved`: until a quorum of nodes is free.
     /// - `leftover`: until the last key with ``value`` expires.
+    /// - Other states: zero.
     package private(set) var remaining = Nanoseconds.zero
     /// Whether new readers are refused because a writer is waiting.
     package private(set) var hasWaitingWriter = false
     /// The total number of holders. If there are very many, ``holders`` lists only some of them.
     package private(set) var holderCount = 0
-    /// The first waiting requests, merged from the wait queues of all nodes.
+    /// The requests at the front of the nodes' wait queues, merged into one list.
     package private(set) var waiters: [WaitQueue.Waiter] = []
 
     /// One client's stored values, and the nodes that have them.
@@ -50,8 +51,7 @@ package struct LockReport: Hashable, Sendable {
         var values: [StoredValue] = []
         var nodes = NodeSet()
 
-        /// The value that represents this client. If the nodes disagree, the most common owner ID is chosen, and then
-        /// that ID's most common label.
+        /// The most common of this owner's ``values``.
         var value: StoredValue? {
             let ownerID = values.mostCommon { $0.owner?.ownerID }?.owner?.ownerID
             return values.filter { $0.owner?.ownerID == ownerID }.mostCommon { $0 }
@@ -83,8 +83,8 @@ package struct LockReport: Hashable, Sendable {
         for waiter in keys.flatMap({ $0?.waiters ?? [] }).sorted(by: { $0.order < $1.order })
         where waiter.order != waiters.last?.order && waiters.count < Limits.reportedWaiters { waiters.append(waiter) }
 
-        /// Returns the time until `isOver` becomes true as the keys on `nodes` expire. `isOver` receives the nodes that
-        /// still have a key.
+        /// Returns the time until enough keys on `nodes` have expired. `isOver` decides what is enough, given the nodes
+        /// that would still have a key.
         func time(until isOver: (NodeSet) -> Bool, of nodes: NodeSet) -> Nanoseconds {
             func left(_ node: Int) -> Nanoseconds { keys[node]?.remaining ?? .forever }
             return nodes.map(left).sorted().first { time in isOver(nodes.filter { left($0) > time }) } ?? .forever
@@ -114,7 +114,7 @@ package struct LockReport: Hashable, Sendable {
         }
     }
 
-    /// Sets ``value``, ``nodes`` and ``key`` from the owner with keys on most nodes.
+    /// Sets ``value``, ``nodes`` and ``key`` from the owner that has the largest number of nodes.
     private mutating func selectOwner(among owners: [Owner], keys: [KeyReport?]) {
         guard let most = owners.max(by: { $0.nodes.count < $1.nodes.count }) else { return }
         value = most.value
@@ -124,7 +124,7 @@ package struct LockReport: Hashable, Sendable {
 
     private static func owners(_ keys: [KeyReport?]) -> [Owner] {
         var owners: [Owner] = []
-        // The index of each identity in `owners`. Used only for lookup, never iterated.
+        // Maps a stored value, without its label, to an index in `owners`.
         var entries: [StoredValue: Int] = [:]
         for (node, key) in keys.enumerated() {
             for value in key?.value?.holders ?? [] {

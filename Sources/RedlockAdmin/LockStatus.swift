@@ -65,8 +65,8 @@ public struct LockStatus: Hashable, Sendable {
         public let id: String
         /// The client's name (`Redlock.Configuration.holder`), truncated to 128 bytes; empty if the client has no name.
         ///
-        /// Anyone with write access to the nodes can put any characters into the name, and into a foreign ``id``.
-        /// ``description`` escapes them.
+        /// Anyone with write access to the nodes can put any characters into the name, and into ``id`` if `isForeign`
+        /// is true. ``description`` escapes both values.
         public let name: String
         /// Whether the stored value is not in this library's format.
         public let isForeign: Bool
@@ -105,7 +105,8 @@ public struct LockStatus: Hashable, Sendable {
     public let resource: Redlock.Resource
     /// The state of the lock across all nodes.
     public let state: State
-    /// The holder; in the states `leftover`, `split` and `unclear`, the client with keys on most nodes.
+    /// The holder. In the states `leftover`, `split` and `unclear`, this is the client that has keys on the largest
+    /// number of nodes.
     public let owner: Owner?
     /// The holders: up to 256 for shared locks and semaphores. Empty if the lock is not held.
     public let holders: [Owner]
@@ -128,7 +129,7 @@ public struct LockStatus: Hashable, Sendable {
     /// - `reserved`: until the first waiter loses its place in the queue, unless it renews that place.
     /// - `leftover`: until the last key of ``owner`` is gone.
     public let remaining: Duration?
-    /// Whether new readers are refused because a writer or a request for a permit is waiting.
+    /// Whether new readers are refused because a writer or a semaphore request is waiting.
     package let hasWaitingWriter: Bool
     /// The state on each node, in the order of the node list.
     public let nodes: [Node]
@@ -146,7 +147,7 @@ extension LockStatus {
     ///
     /// - Parameters:
     ///   - keys: Each node's report on the key, or its error.
-    ///   - lists: See `Quorum.init(nodes:lists:)`.
+    ///   - lists: The old and the new node list during a change of nodes; otherwise empty.
     ///   - vote: Converts a failure and the node's index to a `NodeVote`.
     init(
         of resource: Resource, keys: [Result<KeyReport, Vote.Failure>], nodes names: [String], lists: [NodeSet],

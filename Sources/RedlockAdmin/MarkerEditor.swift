@@ -40,7 +40,7 @@ package final class MarkerEditor {
 
     deinit { transport.end() }
 
-    /// Returns one editor for each marker of the node. A cluster has one marker per partition.
+    /// Returns one editor for each data-loss marker of the node. A cluster has one marker per partition.
     package static func all(of address: NodeAddress, keySpaces: [KeySpace], for purpose: RedisTransport.Purpose) throws
         -> [MarkerEditor]
     {
@@ -51,8 +51,8 @@ package final class MarkerEditor {
         return [first] + (try keySpaces.dropFirst().map { try MarkerEditor(address, keys: $0, for: purpose) })
     }
 
-    /// Stores a marker that declares the node empty, so that clients skip the quarantine. Throws if a client has
-    /// changed the marker since it was read.
+    /// Stores a data-loss marker that says the node had no locks to lose, so clients skip the quarantine. Throws if a
+    /// client has changed the marker since it was read.
     package func declareEmpty() throws {
         let marker = DataLossMarker(
             incarnation: serverInfo.incarnation, id: .random(in: 0 ... .max), cause: .declaredEmpty)

@@ -5,8 +5,8 @@ internal import RedlockJobs
 extension Redlock {
     /// Copies a job's record to the nodes that lack it, and returns whether enough nodes now have the record.
     ///
-    /// With an old and a new node list, a quorum of each list is enough. With only one list, all nodes must have the
-    /// record, because the client cannot tell which node is new.
+    /// If the client has both the old and the new node list, a quorum of each is enough. Otherwise the client cannot
+    /// tell which node was added, so all nodes need the record.
     package func carryOver(record name: [UInt8], of job: [UInt8]) async -> Bool {
         let lock = configuration.keyPrefixBytes + job
         let reading = await readRecord(under: configuration.keyPrefixBytes + name, of: lock)

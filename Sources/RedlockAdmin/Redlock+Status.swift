@@ -6,8 +6,9 @@ extension Redlock {
     /// The maximum number of resources in one call of ``statuses(of:endingAtQuorum:)``.
     package static let resourcesPerStatus = 1_000
 
-    /// Asks all nodes who holds a lock. The call changes no lock and needs read permission. On Redis that includes
-    /// `INFO`, unless the quarantine is off.
+    /// Asks all nodes who holds a lock. The call does not change any lock.
+    ///
+    /// The client needs read permission. On Redis it also needs permission for `INFO`, unless the quarantine is off.
     ///
     /// Once connected, the call takes one round trip to the slowest node, up to the node timeout. A node that does not
     /// answer is reported as a ``LockStatus/Node`` with a failure.

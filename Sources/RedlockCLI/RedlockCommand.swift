@@ -17,7 +17,7 @@ package enum RedlockCommand {
         "redlock admin", summary: "runs occasional maintenance tasks on the nodes", version: version,
         subcommands: [CarryOverCommand.subcommand, ForgetCountersCommand.subcommand])
 
-    /// The inherited state of the process. Initialized lazily, so `main` must access it before doing anything else.
+    /// The state that the process inherited. It is captured on first access, so `main` must read it first.
     static let start = ProcessStart()
 
     /// Sets up signal handling, runs the subcommand, and exits with the subcommand's exit code.

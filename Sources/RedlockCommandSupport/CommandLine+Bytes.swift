@@ -5,8 +5,8 @@ extension [[UInt8]] {
     /// Returns this program's command-line arguments as bytes. A C constructor function in `CRedlockProcess` saves the
     /// arguments at startup.
     ///
-    /// - Parameter commandLine: The fallback for C libraries such as musl, which pass no arguments to constructors.
-    ///   `CommandLine` is not the first choice, because Swift reads it from /proc.
+    /// - Parameter commandLine: Used only if the constructor received no arguments, as with musl. Swift reads
+    ///   `CommandLine` from /proc, which may not be mounted.
     package init(of commandLine: CommandLine.Type) {
         let kept = unsafe cprocess_words()
         guard unsafe kept.count > 0, let words = unsafe kept.words else {

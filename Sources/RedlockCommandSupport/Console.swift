@@ -49,10 +49,10 @@ package enum Console {
     /// Whether standard output is a terminal with cursor control.
     package static let outputIsScreen = isatty(STDOUT_FILENO) == 1 && variable("TERM") != "dumb"
 
-    /// Unblocks `signals` during each later blocking write, so that they can terminate the program if nobody reads the
-    /// output.
+    /// Lets `signals` terminate the program while a write hangs because nobody reads the output. From now on, each
+    /// write temporarily removes these signals from the signal mask.
     ///
-    /// This has no effect on queued output.
+    /// Background writes are not affected.
     package static func letSignalsEndWrites(_ signals: sigset_t) {
         interrupting.withLock { $0 = signals }
     }
@@ -123,9 +123,8 @@ extension Console {
 // MARK: - Marks
 
 extension Console.Style {
-    // A styled text contains placeholders (Unicode noncharacters), which become ANSI escape sequences only when the
-    // text is printed. This keeps styles apart from untrusted input: any real escape sequence in the text is untrusted,
-    // and is made harmless.
+    // Styles are stored as placeholders (Unicode noncharacters), which become ANSI escape sequences when the text is
+    // printed. So any escape sequence that is already in the text is untrusted input, and is made harmless.
 
     fileprivate static let end = Unicode.Scalar(0xfdd0 as UInt32)!
 

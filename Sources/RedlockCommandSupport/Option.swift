@@ -4,7 +4,7 @@ package struct Option: Sendable {
     package enum Value: Sendable {
         /// Any UTF-8 text.
         case text(String)
-        /// Any bytes.
+        /// Any bytes, even invalid UTF-8.
         case bytes(String)
         /// One of the listed words.
         case choice(String, [String])
@@ -29,8 +29,8 @@ package struct Option: Sendable {
     /// The kind of value that the option takes; nil for a flag.
     package let value: Value?
     package let help: String
-    /// Advice on what to use instead, if this option is declared only to be rejected (see `missing`); nil for a real
-    /// option.
+    /// The advice to print if a user passes this unsupported option, such as "use --time-limit". Nil if the option is
+    /// supported.
     let replacement: String?
     /// The heading under which the help lists this option.
     var group = ""

@@ -32,8 +32,8 @@ package struct Program: Sendable {
     /// Runs the requested subcommand, and returns its exit code.
     ///
     /// - Parameter words: The command-line arguments, without the program's name.
-    /// - Parameter siblings: The subcommands of an enclosing program, whose variables may appear in the same
-    ///   configuration file.
+    /// - Parameter siblings: The subcommands of an enclosing program. The configuration file may contain their settings
+    ///   too.
     /// - Throws: The errors of the subcommand, except ``UsageError``, which is printed.
     package func run(_ words: [[UInt8]], siblings: [Subcommand] = []) async throws -> Int32 {
         guard let first = words.first.map({ String(decoding: $0, as: UTF8.self) }) else {

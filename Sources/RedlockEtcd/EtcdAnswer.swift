@@ -14,7 +14,7 @@ struct EtcdFailure: Error, Hashable, Sendable {
     /// Whether the client must authenticate again, for example because its auth token has expired or etcd no longer has
     /// the token.
     var isSignedOut = false
-    /// Authentication is not enabled on the cluster yet.
+    /// Whether the request failed because authentication is not enabled on the cluster.
     var hasNoUsers = false
 
     static let noHeader = EtcdFailure(text: "this is not an etcd JSON gateway: the response has no header")

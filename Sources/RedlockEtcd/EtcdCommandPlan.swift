@@ -9,7 +9,7 @@ struct EtcdCommandPlan: Sendable {
         case answer(Answer)
         /// The reply depends on the remaining TTL of this etcd lease, which needs a separate request.
         case ask(lease: Int64, @Sendable (_ seconds: Int64) -> Answer)
-        /// The transaction changed nothing, and this other plan must run instead.
+        /// The transaction changed nothing. The associated plan must run instead.
         case instead(EtcdCommandPlan)
     }
 
@@ -17,15 +17,15 @@ struct EtcdCommandPlan: Sendable {
     struct Context {
         /// The ID of the etcd lease to attach the key to. The lease was granted for the plan's TTL (``seconds``).
         var lease: Int64
-        /// A renewal may move a key to `lease` only if the key has not changed after this etcd revision. A key that
-        /// changed later may have to outlive `lease`, so the move could make the key expire too early.
+        /// An etcd revision. If a key has changed after this revision, a renewal must not move the key to `lease`. The
+        /// change may have extended the key, and the move could shorten its expiry again.
         var revision: Int64
     }
 
     /// The resource's key. Commands that write the same key are sent separately, because etcd rejects a transaction
     /// that may change a key twice.
     var key: [UInt8] = []
-    /// The TTL, in seconds, for which the transaction needs an etcd lease; nil if no etcd lease is needed.
+    /// The key's TTL in seconds, which selects the etcd lease; nil if the transaction needs no etcd lease.
     var seconds: Int64?
     /// Builds the transaction; nil if the command needs no request to etcd.
     var request: (@Sendable (Context) -> JSON)?
@@ -55,8 +55,8 @@ extension EtcdCommandPlan {
             EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.marker)])
         }
         switch (command.operation, Capabilities.etcd.refusal(of: command)) {
-        // Refuse a request for the clock, which etcd does not support. Send a dummy read first, because the client
-        // treats the reply as proof that the node is responsive.
+        // etcd has no clock query, so this plan creates an error reply itself. Send a dummy read first, because the
+        // client takes any reply as proof that the node is responsive.
         case (.ask(.clock), let refusal?): self.init([], request: identity) { _ in refusal }
         case (_, let refusal?): self.init(answering: refusal)
         case (.verb(let verb), nil): self.init(verb, of: command, label: label)
@@ -77,9 +77,9 @@ extension EtcdCommandPlan {
             let request = EtcdRequest.transaction(
                 if: [isExpected], success: [EtcdRequest.put(storeKey, value: [UInt8](text.utf8))])
             self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
-            // Request an etcd lease, so that this command fails if etcd's database is full. Clients rewrite the
-            // unchanged data-loss marker to test whether a node accepts writes. A full etcd would pass that test,
-            // because it still accepts writes in a nested transaction. But it refuses to grant leases.
+            // A client tests whether a node accepts writes by rewriting the data-loss marker unchanged. The test must
+            // fail if etcd's database is full. A full etcd still accepts writes in a nested transaction, but refuses to
+            // grant leases. So request an etcd lease too.
             if text == old { seconds = Capabilities.etcd.shortestTTL.secondsRoundedUp }
         case (.ask(.clock), nil):
             preconditionFailure("etcd has no wall clock")
@@ -179,9 +179,10 @@ extension EtcdCommandPlan {
 
     /// Creates a plan that extends the key's expiry to `seconds` from now if the key has this owner ID.
     ///
-    /// The plan extends the key by moving it to another etcd lease, which must never shorten the expiry. A delayed
-    /// request could do that: its etcd lease may be older, and expire earlier, than the lease that a newer request has
-    /// set. So the key is not moved if it has a longer TTL or has changed too recently. The plan retries instead.
+    /// The plan moves the key to another etcd lease. The move must never shorten the key's expiry, even if this request
+    /// is delayed and a newer request extends the key first. So the transaction requires that the key's TTL is at most
+    /// `seconds`, and that the key has not changed after ``Context/revision``. If either condition fails, the plan
+    /// retries.
     private init(extending key: [UInt8], ownerID: OwnerID, seconds: Int64) {
         let storeKey = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
@@ -308,8 +309,8 @@ extension EtcdCommandPlan {
 
     private init(reading key: [UInt8], at storeKey: [UInt8]) {
         let ranges = [EtcdRequest.range(storeKey), EtcdRequest.range(EtcdKeys.counter(key))]
-        // Set `key`, so that the queue sends this read after the earlier writes to the same key. Otherwise the read
-        // could overtake a write that needs two transactions.
+        // Set `key`, so that this read waits for earlier writes to the same key. Otherwise the read could overtake a
+        // write that needs two transactions.
         self.init(key: key, request: { _ in EtcdRequest.transaction(success: ranges) }) { result, _ in
             let responses = result.responses
             guard responses.count == ranges.count else { return .answer(Self.tooFewResponses) }

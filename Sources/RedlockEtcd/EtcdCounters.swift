@@ -11,7 +11,7 @@ package enum EtcdCounters {
         package var lowWaterMark: Int64 = 0
         package var counters = 0
         package var deleted = 0
-        /// The error that stopped the run early; nil if all counters were checked.
+        /// The error that stopped the deletion; nil if all counters were checked.
         package var failure: String?
     }
 
@@ -22,7 +22,7 @@ package enum EtcdCounters {
     /// counters, so that fencing tokens never decrease. A counter that is raised concurrently is kept.
     ///
     /// - Parameters:
-    ///   - cutoff: The highest counter to delete, as microseconds since 1970.
+    ///   - cutoff: The highest counter to delete. Counters are based on the time, in microseconds since 1970.
     ///   - age: The minimum age of a deleted counter, by the cluster's clock. Newer counters are kept even if they are
     ///     below `cutoff`.
     ///   - prefix: The key prefix of the locks whose counters are deleted.

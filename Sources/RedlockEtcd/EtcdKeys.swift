@@ -8,8 +8,8 @@ enum EtcdKeys {
     static let marker = [UInt8]((prefix + "identity").utf8)
     static let locks = [UInt8]((prefix + "lock/").utf8)
 
-    /// Returns the etcd key of a lock. The value is `OWNER LABEL` (see ``StoredValue``), and the key is attached to an
-    /// etcd lease.
+    /// Returns the etcd key of a lock. The key stores `OWNER LABEL` (see ``StoredValue``), and is attached to an etcd
+    /// lease.
     static func lock(_ key: [UInt8]) -> [UInt8] { locks + key }
 
     /// Returns the name of a dummy key that protects an etcd lease from being revoked by other etcd users. Any user may
@@ -19,8 +19,8 @@ enum EtcdKeys {
     /// Returns the etcd key that stores a ``VersionedValue``.
     static func value(_ key: [UInt8]) -> [UInt8] { (prefix + "value/").utf8 + key }
 
-    /// The key of the low-water mark, which serves as the fencing counter of every resource that has no counter. The
-    /// format is that of a counter.
+    /// The key of the low-water mark: the default value for a missing fencing counter. The mark is stored in the same
+    /// format as a counter.
     static let lowWaterMark = [UInt8]((prefix + "low-water-mark").utf8)
     static let counters = [UInt8]((prefix + "number/").utf8)
 

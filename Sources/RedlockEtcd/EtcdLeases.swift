@@ -2,7 +2,7 @@
 struct EtcdLeases {
     private struct Lease {
         var context: EtcdCommandPlan.Context
-        /// The end of the sharing period: only commands that were queued before this time may use the etcd lease.
+        /// Only commands that were queued before this time, in nanoseconds, may use the etcd lease.
         let end: Int64
     }
 
@@ -28,7 +28,7 @@ struct EtcdLeases {
         granted[seconds].flatMap { time < $0.end ? $0.context : nil }
     }
 
-    /// Records a pending grant, and returns the ID to request for the new etcd lease.
+    /// Records that a new etcd lease is being requested, and returns the ID for that lease.
     mutating func ask(_ seconds: Int64, at now: Int64) -> Int64 {
         var generator = SystemRandomNumberGenerator()
         let id = EtcdLease.makeID(seconds: seconds, using: &generator)
@@ -45,15 +45,14 @@ struct EtcdLeases {
     /// Records the cluster's latest revision, and copies it to the etcd leases that new commands may still use (see
     /// ``EtcdLease/sharing``).
     ///
-    /// A renewal moves a key to a lease only if the key has not changed after that lease's revision. Older leases keep
-    /// their old revision, because they may expire too early for a recently written key (see
-    /// ``EtcdCommandPlan/Context/revision``).
+    /// A renewal may move a key to an etcd lease only if the key has not changed since that lease's revision. Older
+    /// leases are not updated, because a new key could then move to one of them and expire too early.
     mutating func observe(revision: Int64, at now: Int64) {
         self.revision = max(self.revision, revision)
         for (seconds, lease) in granted where now < lease.end { granted[seconds]?.context.revision = self.revision }
         for (seconds, lease) in asked where now < lease.end { asked[seconds]?.context.revision = self.revision }
     }
 
-    /// Discards the etcd leases that are too old for a command queued at `time` or later.
+    /// Discards the etcd leases that are too old for commands queued at `time` or later.
     mutating func forget(endingBy time: Int64) { granted = granted.filter { time < $0.value.end } }
 }

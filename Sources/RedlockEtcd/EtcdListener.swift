@@ -3,8 +3,8 @@ internal import RedlockJSON
 internal import RedlockCore
 internal import RedlockIO
 
-/// The subscription connection to one etcd cluster. A single watch for deletions of all lock keys reports both released
-/// and expired locks.
+/// The subscription connection to one etcd cluster. It watches all lock keys for deletion, and so learns of both
+/// released and expired locks.
 final class EtcdListener {
     private let session: EtcdSession
     private let handler: (ConnectionEvent) -> Void

@@ -8,8 +8,8 @@ internal import RedlockPlatform
 ///
 /// There is no single TCP connection: each request may use a new one. This has two consequences:
 ///
-/// - No closed socket would reveal a server shutdown. So an etcd watch is kept open, and a shutdown ends that watch
-///   immediately.
+/// - The client cannot rely on a socket closing when the server shuts down. So an etcd watch is kept open, and a
+///   shutdown ends that watch immediately.
 /// - A proxy may route a new TCP connection to another cluster. So the cluster ID is checked in the response to every
 ///   transaction.
 final class EtcdNodeConnection {
@@ -26,7 +26,7 @@ final class EtcdNodeConnection {
     private let handler: (ConnectionEvent) -> Void
     private var phase = Phase.connecting
     private var queue = EtcdQueue(voteTime: nil, revision: 0)
-    /// Whether the queue has changed since the last ``flush()``.
+    /// Whether this connection's ``EtcdQueue`` has changed since the last ``flush()``.
     private var hasChanged = false
     /// The cluster ID from the handshake.
     private var cluster: String?
@@ -85,8 +85,8 @@ final class EtcdNodeConnection {
 extension EtcdNodeConnection {
     /// Selects a cluster member and performs the handshake.
     ///
-    /// - Parameter timeLimit: The timeout of each HTTP request. If there is no other member to switch to, HTTP requests
-    ///   have no timeout.
+    /// - Parameter timeLimit: The timeout of each HTTP request. It applies only if the client can switch to another
+    ///   member.
     func open(timeLimit: Nanoseconds?, isReadOnlyClient: Bool) {
         if let failure = libcurlLibrary.failure { return end(EtcdFailure(text: failure)) }
         search.begin { [self] result in
@@ -128,7 +128,7 @@ extension EtcdNodeConnection {
 // MARK: - Requests
 
 extension EtcdNodeConnection {
-    /// Sends a request, and then delivers the replies that are ready.
+    /// Sends an HTTP request. After the response, delivers the answers of the commands that have finished.
     ///
     /// - Parameter failed: Called for an error that affects only this request. Other errors close the connection.
     private func ask(
@@ -187,8 +187,8 @@ extension EtcdNodeConnection {
     /// Protects a new etcd lease from other users of the cluster, by attaching an empty key to the lease.
     ///
     /// Any user may revoke an etcd lease that has no keys, and create the same ID again with another TTL. The rule:
-    /// *first attach the empty key, then let etcd confirm the lease's TTL, and only then attach locks.* The TTL must be
-    /// checked first, because a renewal detaches the lock from its previous lease. A later check could not undo that.
+    /// *first attach the empty key, then let etcd confirm the lease's TTL, and only then attach locks.* An attached
+    /// lock depends only on the new lease, so a TTL that is too short would end the lock early.
     private func anchor(lease id: Int64, seconds: Int64, grantedTTL: Int64) {
         ask(
             "/v3/kv/txn",
@@ -214,8 +214,7 @@ extension EtcdNodeConnection {
         }
     }
 
-    /// Requests the remaining TTL of the etcd lease that a key is attached to. Only waiters and reads of a key need
-    /// this value.
+    /// Requests the remaining TTL of the etcd lease that a key is attached to.
     private func askTime(of lease: Int64) {
         ask("/v3/lease/timetolive", request: .record(["ID": .string(String(lease))])) { [self] value, _ in
             queue.endQuestion(about: lease, seconds: value.integer("TTL") ?? 0)

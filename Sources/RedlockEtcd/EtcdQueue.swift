@@ -4,13 +4,11 @@ internal import RedlockJSON
 /// Holds the commands of one connection until they have a reply, and decides which requests to send to etcd. Times are
 /// in nanoseconds.
 ///
-/// One transaction is in flight at a time, and contains all commands that are ready. A command may be delayed because
-/// it needs an etcd lease, a second transaction or a TTL lookup. Other commands are sent meanwhile, unless the delayed
-/// command still has to write their key.
+/// One transaction is in flight at a time. A command is *delayed* while it waits for an etcd lease, a second
+/// transaction or a TTL lookup. Later commands may be sent first, but never before a pending write to the same key.
 ///
-/// Replies are delivered in command order, so one delayed command could make all later commands time out. To prevent
-/// that, a delayed command gives up shortly before its own timeout. The later commands have later timeouts, so their
-/// replies are still in time.
+/// Replies are delivered in the original order, so a delayed command holds up all later replies. It may therefore
+/// give up shortly before its own timeout, while the later replies are still in time.
 struct EtcdQueue {
     /// The maximum number of commands in one transaction. This is below etcd's limit of 128 operations.
     static let commandsPerTransaction = 100
@@ -31,7 +29,7 @@ struct EtcdQueue {
         enum State {
             case unsent
             case sent
-            /// The command's reply is waiting for the remaining TTL of this etcd lease.
+            /// The command needs a TTL lookup of this etcd lease. The closure builds the answer from the result.
             case asking(lease: Int64, @Sendable (_ seconds: Int64) -> Answer)
             case answered(Answer)
         }
@@ -42,8 +40,8 @@ struct EtcdQueue {
         var readyAt: Int64
         var state = State.unsent
         var tries = 0
-        /// Whether the command is held up by an extra step. Only such commands time out in this queue. The step is a
-        /// TTL lookup, a retry that needs an etcd lease, or a wait because too many lease grants are in flight.
+        /// Whether ``EtcdQueue`` may time the command out. The flag is set when an extra delay is possible, for
+        /// example because the command needs a TTL lookup.
         var isDelayed = false
 
         var isUnsent: Bool { if case .unsent = state { true } else { false } }
@@ -58,7 +56,7 @@ struct EtcdQueue {
     private var answered = 0
     /// The transaction in flight: the sequence numbers of its commands, and its start time.
     private var transaction: (commands: [Int], start: Int64)?
-    /// The duration of the last transaction.
+    /// The duration of the last transaction, in nanoseconds.
     private var roundTrip: Int64 = 0
     private var leases: EtcdLeases
     /// The IDs of the etcd leases for which a TTL lookup is in flight.
@@ -132,7 +130,7 @@ extension EtcdQueue {
         let margin = voteTime / 8
         return switch entry.state {
         case .asking: end - margin
-        // Give up while there is still time for two transactions: one for this command, and one for a later command on
+        // Give up early enough for two transactions: one for this command, and one for a later command that waits for
         // the same key.
         case .unsent: end - roundTrip - max(roundTrip, margin)
         case .sent, .answered: nil
@@ -177,7 +175,7 @@ extension EtcdQueue {
 
     private mutating func beginGrants(at now: Int64) -> [Request] {
         var lacking = entries.indices.filter { entries[$0].isUnsent && context(of: entries[$0]) == nil }
-        // Request etcd leases for held locks first, and for new acquires last.
+        // Move the acquires to the end, so that the commands for held locks get their etcd leases first.
         lacking = lacking.filter { !entries[$0].plan.isAcquire } + lacking.filter { entries[$0].plan.isAcquire }
         var requests: [Request] = []
         for index in lacking {
@@ -247,8 +245,8 @@ extension EtcdQueue {
         entries[index].tries += 1
         entries[index].state = .unsent
         entries[index].readyAt = now
-        // Let the retry time out only if the command needs an etcd lease. A release that deletes the key needs no
-        // lease, so it is retried even if it is very late.
+        // A retry may have to wait for an etcd lease, so give it a deadline. A command that needs no lease, such as a
+        // release that deletes the key, is retried however late it is.
         entries[index].isDelayed = entries[index].plan.seconds != nil
         if entries[index].tries == Self.tries { fail(index, reason: reason) }
     }

@@ -38,13 +38,13 @@ final class EtcdSearch {
         self.resolvers = resolvers
     }
 
-    /// Whether a reconnect might find a different member.
+    /// Whether a reconnect might find a cluster member other than the selected one.
     var hasAlternative: Bool { candidates > 1 }
 
     /// Starts the search.
     ///
     /// - Parameter handler: Receives the first response, or a failure if all addresses fail. The handler is called
-    ///   again, with a failure, if a later response comes from a different cluster.
+    ///   again, with a failure, if a later response shows that the addresses belong to more than one cluster.
     func begin(_ handler: @escaping (Result<Finding, EtcdFailure>) -> Void) {
         self.handler = handler
         candidates = resolvers.count

@@ -58,7 +58,7 @@ final class EtcdSession {
         precondition(requests.isEmpty, "a session must be closed before it is released")
     }
 
-    /// Cancels all requests without calling their callbacks. Data that has not left this machine is discarded.
+    /// Cancels all requests without calling their callbacks. Unsent data is discarded.
     func close() {
         isClosed = true
         timeLimit = { nil }
@@ -135,8 +135,8 @@ final class EtcdSession {
             case .success(let received): response = received
             case .failure(let failure): return ended(failure)
             }
-            // Look for an error in the response body. If etcd fails before the first message, its error has no trailing
-            // newline, so the line callback has not received the error.
+            // If etcd fails before the first message, it sends an error without a trailing newline. The line callback
+            // receives only complete lines, so look for that error in the response body.
             if case .failure(let failure) = EtcdAnswer.read(response.body, status: response.status),
                 response.status != 200
             {

@@ -69,13 +69,12 @@ package final class EtcdTransport: Transport {
 
     package func select(_ node: Int, id: ConnectionID) { nodes[node].connections.select(id) }
 
-    /// Closes a connection, and always discards unsent data, regardless of `discardUnsent`. A client that shuts down
-    /// has already waited for its releases, so nothing is left to send.
+    /// Closes a connection. Unsent data is discarded even if `discardUnsent` is false. This is safe, because a shutdown
+    /// waits for its releases before it disconnects.
     package func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
         guard let connection = nodes[node].connections.remove(id) else { return }
         connection.close()
-        // Defer closing the HTTP client: this code may run inside one of the client's callbacks, where closing the
-        // client is not allowed.
+        // Close the HTTP client later. It must not be closed from its own callbacks, and this code may run in one.
         retired.append(connection.client)
         loop.perform { [transport = UncheckedSendable(self)] in
             for client in exchange(&transport.content.retired, with: []) { client.close() }

@@ -40,8 +40,8 @@ internal import RedlockCore
         fileprivate let number: UInt64
     }
 
-    /// The maximum size, in bytes, of a response body or of one line of a streamed response. The response to a full
-    /// batch of commands is smaller.
+    /// The maximum size, in bytes, of a response body or of one line of a streamed response. The limit is enough for a
+    /// full batch of commands.
     static let bodyBytes = 1 << 20
 
     /// Whether libcurl was loaded and initialized. The initialization must happen once per process.
@@ -224,8 +224,7 @@ extension HTTPClient {
         private var lists: [UnsafeMutablePointer<curl_slist>] = unsafe []
         private var body: [UInt8] = []
         private var isTooLong = false
-        /// libcurl's error buffer. The generic text for an error code does not explain what is wrong with a
-        /// certificate.
+        /// libcurl's error buffer. It gives details that the error code lacks, such as why a certificate was rejected.
         private let cause = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
         /// The lines of a streamed response that have not been delivered yet.
         var lines: [[UInt8]] = []

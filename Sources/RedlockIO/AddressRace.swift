@@ -41,8 +41,8 @@ package struct AddressRace {
         return nil
     }
 
-    /// Removes a socket that has become writable from the race, and returns whether it is connected. The caller owns a
-    /// connected socket; a failed socket is closed.
+    /// Removes a writable socket from the race. If the socket is connected, returns true, and the caller owns it.
+    /// Otherwise closes the socket.
     package mutating func finish(_ socket: Int32) -> Bool {
         sockets.removeAll { $0 == socket }
         var number: Int32 = 0

@@ -13,8 +13,10 @@ package final class BlockingWork<Value> {
         self.loop = loop
     }
 
-    /// Starts the work unless earlier work is still running, and passes the result to `answer`. Replaces the pending
-    /// callback of an earlier call.
+    /// Runs `work`, and passes its result to `answer`.
+    ///
+    /// If the work of an earlier call is still running, `work` is skipped. The earlier work's result then goes to
+    /// `answer`, and the earlier callback is discarded.
     ///
     /// - Parameter failure: Creates the result from the error message if the thread cannot be started.
     package func run(

@@ -39,7 +39,7 @@ package struct ClientIdentity: Hashable, Sendable {
     ///
     /// Process IDs are reused, so the start time is needed to identify a process uniquely.
     private static var startOfProcess: Int? {
-        // The program name in this file is in parentheses, and may itself contain spaces and parentheses. So count the
+        // The program name in `stat` is in parentheses, and may itself contain spaces and parentheses. So count the
         // fields from the last `)`: the start time (field 22) is the 20th field after it.
         guard let fields = text(of: "/proc/self/stat")?.split(separator: ")").last?.split(separator: " "),
             fields.count > 19, let ticks = Int(fields[19]),

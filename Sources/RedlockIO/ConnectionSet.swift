@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// The command connections to one node: the connection in use, and any others that are being dialled.
+/// The connections for sending commands to one node: the connection in use, and any that are still being opened.
 package struct ConnectionSet<Connection: AnyObject> {
     package private(set) var current: Connection?
     private var connections: [ConnectionID: Connection] = [:]

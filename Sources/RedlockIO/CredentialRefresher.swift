@@ -4,10 +4,9 @@ internal import RedlockPlatform
 /// Wraps a transport whose credentials change over time. Credentials are fetched on each reconnect, and periodically
 /// while a connection stays open.
 ///
-/// Only the first connection waits for the fetch. Later connections try the cached credentials, so that a fetch that
-/// hangs cannot cause the loss of a lock. The cached credentials may have expired, so *their rejection is treated as a
-/// temporary failure.* Access denied is reported only for fresh credentials: those fetched since the last connection
-/// ended.
+/// Only the first connection waits for the fetch. Later connections try the cached credentials, so that a hung fetch
+/// cannot cause the loss of a lock. Cached credentials may have expired, so *their rejection is a temporary failure.* A
+/// rejection counts as `.denied` only if the credentials were fetched after the last connection ended.
 package final class CredentialRefresher: Transport {
     package enum Source: Sendable {
         case file(String, user: String?)
@@ -18,7 +17,8 @@ package final class CredentialRefresher: Transport {
     package static let interval = Nanoseconds.seconds(60)
 
     /// The time to wait for a fetch of credentials. After this time, the next connection attempt starts another fetch
-    /// in parallel. The wait doubles with each fetch, so at most five fetches run at once.
+    /// in parallel. The wait doubles with each fetch. All fetches are abandoned after ``interval``, so at most five run
+    /// at once.
     private static let firstFetchTimeout = Nanoseconds.seconds(2)
 
     private struct Node {
@@ -28,12 +28,12 @@ package final class CredentialRefresher: Transport {
         var round = 0
         var tasks: [Task<Void, Never>] = []
         var failures = 0
-        /// The earliest time at which another parallel fetch may start; nil if no fetch is running.
+        /// The earliest start of another parallel fetch, in nanoseconds of `loop.time`; nil if no fetch is running.
         var fetchDeadline: Int64?
         var selected: ConnectionID?
         /// Whether the cached credentials may be stale, because no fetch has succeeded since the last connection ended.
         var isStale = false
-        /// The time of the next periodic fetch, in nanoseconds of the loop's time source; nil before the first dial.
+        /// The time of the next periodic fetch, in nanoseconds of the loop's time source; nil before the first fetch.
         var due: Int64?
         var last: Secret?
         /// Whether a failure was reported since the last success.
@@ -82,9 +82,8 @@ package final class CredentialRefresher: Transport {
             nodes[node].waiting = (id, handler)
             if nodes[node].fetchDeadline != nil { handler(.handshakeError("waiting for credentials")) }
         }
-        // Fetch credentials only for a first connection or a reconnect. If a connection is already in use, the new one
-        // just checks which server is the primary. These checks are frequent, so they fetch credentials only after
-        // access is denied.
+        // If the node is already connected, the new connection only checks which server is the primary. These checks
+        // are frequent, so skip the fetch. If the server rejects the credentials, `open` fetches new ones.
         if nodes[node].selected == nil { refreshCredentials(of: node) }
     }
 

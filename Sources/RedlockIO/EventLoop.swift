@@ -40,6 +40,7 @@ internal import RedlockPlatform
     private let actions = Locked<[@Sendable () -> Void]?>([])
 
     // All properties below are used on the loop's thread only.
+
     /// The buffer for socket reads, shared by all connections and overwritten by the next read.
     package let readBuffer: UnsafeMutableRawBufferPointer
     /// The buffer for one decrypted TLS record, overwritten by the next record.
@@ -49,8 +50,8 @@ internal import RedlockPlatform
     /// The time at which the timer expires; nil if the timer is not set or has already expired.
     private var timerDeadline: Int64?
     private var delayedActions: [(time: Int64, action: () -> Void)] = []
-    /// Socket input that arrived before this time has been handled. In nanoseconds of ``time``; updated before each
-    /// call of `onTimer`.
+    /// The time up to which socket input has been handled, in nanoseconds of ``time``. The loop updates this value
+    /// before each call of `onTimer`.
     package private(set) var servedAt: Int64 = 0
     private var onIteration: () -> Void = {}
     private var onTimer: () -> Void = {}

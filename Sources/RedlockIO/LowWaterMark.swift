@@ -1,11 +1,10 @@
 internal import RedlockCore
 
-/// The upper limit on the low-water mark, which is the value that a node uses in place of a deleted fencing counter.
-/// All stores check this limit before they delete old counters.
+/// The low-water mark is the value that a node reports in place of a deleted fencing counter. All stores check the mark
+/// against ``highest`` before they delete old counters.
 package enum LowWaterMark {
-    /// Old fencing counters may be deleted only if the low-water mark is at most this value. A node reports the mark in
-    /// place of a deleted counter, and clients may reject a counter above this value unless other nodes confirm it. So
-    /// with a higher mark, the node's vote could be ignored for every resource whose counter was deleted.
+    /// Old fencing counters may be deleted only if the low-water mark is at most this value. The mark stands in for
+    /// deleted counters. Clients may reject a higher mark, and the node could then not vote on those resources.
     package static let highest = Limits.fencingProposal
 
     package static let refusal =

@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-// Nodes that consist of several Redis servers, and the addresses of those servers.
+// Addresses of the individual Redis servers in a Sentinel or cluster deployment.
 
 extension NodeAddress {
     /// The kind of Redis deployment: a single server, Sentinels or a cluster. The kind determines the role of the hosts
@@ -8,17 +8,16 @@ extension NodeAddress {
     package enum Topology: Hashable, Sendable {
         /// A single server, unless the handshake shows that it is a member of a cluster.
         case single
-        /// Sentinels that monitor the primary under `name`. If `credentials` is nil, the primary's credentials are also
-        /// used for the Sentinels.
+        /// A primary that Sentinels monitor. `name` is its master name. `credentials` are for the Sentinels, and
+        /// default to those of the primary.
         case sentinel(name: String, credentials: Secret?)
         case cluster
     }
 
     /// Returns the address of one server of this node.
     ///
-    /// Sentinels and clusters often announce a server by IP address, but certificates are issued for host names. So if
-    /// `other` is an IP address, its certificate is verified against `hostName`, or else against the host name in the
-    /// URL.
+    /// Sentinels and clusters often announce IP addresses, but certificates are issued for host names. So if `other` is
+    /// an IP address, its certificate is verified against `hostName` (by default, the host in the node's URL).
     package func server(_ other: Endpoint, hostName: String? = nil) -> NodeAddress {
         var server = self
         server.endpoint = other

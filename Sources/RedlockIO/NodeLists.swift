@@ -12,8 +12,7 @@ package struct NodeLists: Sendable {
     ///
     /// - Parameters:
     ///   - old: The list that `urls` replaces; nil if there is only one list.
-    ///   - parse: Parses one URL. An error is prefixed with the position of the URL, counted from the start of the old
-    ///     list.
+    ///   - parse: Parses one URL. Its errors get a prefix such as `node 2:`. The old list is numbered first.
     package init(
         _ urls: [String], replacing old: [String]?, parse: (String) throws(NodeAddress.ParseError) -> NodeAddress
     ) throws(NodeAddress.ParseError) {

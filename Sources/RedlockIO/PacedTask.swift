@@ -3,9 +3,9 @@ internal import RedlockPlatform
 /// The Swift task that runs a job's schedule, tracked so that a manual test clock can wait for it.
 ///
 /// A clock that jumps ahead by three days at once would make a daily schedule skip two runs. The rule: *the clock
-/// stands still while the task runs, and advances only while the task waits for the lock client.* There is one
-/// exception: the clock waits at most ``userCodeTimeout`` for user code in the task, because that code may itself be
-/// waiting for the test.
+/// stands still while the task runs, and advances only while the task waits for the lock client.*
+///
+/// The clock waits at most ``userCodeTimeout`` for user code, because that code may itself be waiting for the test.
 package final class PacedTask: Sendable {
     @TaskLocal package static var current: PacedTask?
 

@@ -11,8 +11,8 @@ package struct Resolver {
         lookups = BlockingWork(loop: loop)
     }
 
-    /// Calls `answer` immediately for an IP address or a socket path, and after the DNS lookup for a host name.
-    /// Replaces the pending callback of an earlier call.
+    /// Passes the node's addresses to `answer`, immediately if no DNS lookup is needed. Replaces the pending callback
+    /// of an earlier call.
     package func resolve(_ answer: @escaping (Outcome) -> Void) {
         switch endpoint {
         case .unix(let path): answer(.success([SocketAddress(path: path)]))

@@ -3,8 +3,8 @@ internal import RedlockPlatform
 /// Caches the values that are loaded from the certificate and key files of ``TLSSettings``, so that the event loop
 /// never reads these files: a file system can hang.
 ///
-/// Each new connection uses the cached value, and triggers a background reload for the next connection. So certificates
-/// can be replaced without a restart, and if the new files cannot be loaded, the old value stays in use.
+/// Each new connection uses the cached value and triggers a background reload. So certificates can be replaced without
+/// a restart. If the reload fails, the old value stays in use.
 package final class TLSFileCache<Value: Sendable, Failure: Error>: Sendable {
     private let load: @Sendable (TLSSettings, _ old: Value?) throws(Failure) -> Value
     private let values = Locked<[TLSSettings: Value]>([:])
@@ -16,8 +16,7 @@ package final class TLSFileCache<Value: Sendable, Failure: Error>: Sendable {
     @discardableResult
     package func read(_ settings: TLSSettings) throws(Failure) -> Value {
         let value = try load(settings, values.withLock { $0[settings.files] })
-        // Return the old value from the closure (`updateValue` does this), so that the old value is not deallocated
-        // while the mutex is locked.
+        // `updateValue` returns the old value, so that value is deallocated only after the mutex is unlocked.
         _ = values.withLock { $0.updateValue(value, forKey: settings.files) }
         return value
     }

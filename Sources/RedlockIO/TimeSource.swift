@@ -127,7 +127,7 @@ extension EventLoop {
     /// Calls `onTimer` on the event loop. Returns when the loop iteration has ended or the loop has stopped.
     func fireTimer() async { await onLoop { $0.handleManualTimer() } }
 
-    /// Returns when the current loop iteration has ended.
+    /// Waits until the current loop iteration has ended.
     func finishIteration() async { await onLoop { _ in } }
 
     private func onLoop(_ body: @escaping @Sendable (EventLoop) -> Void) async {
@@ -135,8 +135,8 @@ extension EventLoop {
             let end = EndOfIteration(continuation)
             perform { [self] in
                 body(self)
-                // The caller resumes when `end` is deallocated. Capture `end` in one more action, so that the actions
-                // that `body` has submitted run first.
+                // `body` may have queued actions on the loop. Keep `end` alive until they have run, because
+                // deallocating `end` resumes the caller.
                 perform { _ = end }
             }
         }

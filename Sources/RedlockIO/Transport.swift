@@ -17,10 +17,10 @@ package enum ConnectionEvent {
 /// Manages the connections to all nodes. This protocol separates the store-independent part of the client (the driver)
 /// from the code for Redis, SQL or etcd.
 ///
-/// A connection answers commands in the order in which they were sent. It starts with a handshake and ends with one
-/// final event. Encoding, TLS, SQL statements and batching are hidden in the implementation. Each node has a command
-/// connection, a subscription connection while clients are waiting, and a few dials that may become the command
-/// connection.
+/// Each node has one connection for commands, and one for subscriptions while requests are waiting. The driver may open
+/// a few more connections, and select one of them for commands.
+///
+/// A connection starts with a handshake, answers commands in order, and ends with one final event.
 ///
 /// Call all methods on the event loop; handlers are called there too. A handler may be called before the method that
 /// caused the event returns. Nodes are numbered as in the configuration.
@@ -28,8 +28,8 @@ package protocol Transport: AnyObject {
     /// Starts opening a new connection to the node. Existing connections stay open.
     func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (ConnectionEvent) -> Void)
 
-    /// Makes an open connection the node's command connection. Commands that were buffered for the previous connection
-    /// are discarded.
+    /// Sends the node's future commands over the open connection `id`. Discards the commands that were buffered for the
+    /// previous connection.
     func select(_ node: Int, id: ConnectionID)
 
     /// Closes and removes a connection without delivering an event. Must also be called for a connection that has
@@ -49,8 +49,8 @@ package protocol Transport: AnyObject {
     /// Buffers a command for these nodes until ``flush()``. Nodes without an open connection are skipped.
     func send(_ command: Command, to nodes: NodeSet)
 
-    /// Buffers a command that subscribes to a key's channel on the subscription connection, or unsubscribes if
-    /// `isWanted` is false.
+    /// Subscribes to a key's channel, or unsubscribes if `isWanted` is false. The command is buffered for the node's
+    /// subscription connection.
     func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int)
 
     /// Sends all buffered commands, with one write per connection. Called at the end of every loop iteration.

@@ -1,13 +1,12 @@
 /// The last and the next due time of a scheduled job, relative to the moment at which the job starts. Both are in
 /// milliseconds since 1970, UTC.
 package struct DueTimes: Hashable, Sendable {
-    /// The latest due time that is not in the future.
+    /// The latest due time that is not in the future, in milliseconds since 1970.
     package var last: Int64
     package var next: Int64
 
-    /// Computes the due times around `now` for a job that runs at a fixed interval.
-    ///
-    /// - Parameter period: The interval, greater than zero. The job is due at each multiple of `period`, plus `offset`.
+    /// Computes the due times around `now`. The job is due at each multiple of `period`, plus `offset`. All values are
+    /// in milliseconds, and `period` must be positive.
     package init(every period: Int64, offset: Int64, at now: Int64) {
         last = now - ((now - offset) % period + period) % period
         next = last + period
@@ -23,8 +22,7 @@ package struct DueTimes: Hashable, Sendable {
 
     /// Whether a job that starts now is an early run for ``next``, rather than a late run for ``last``.
     ///
-    /// A start counts as early only if ``next`` is close enough for a slightly slow clock to explain it: within
-    /// ``clockSkew``, and within a tenth of the period. The limit is tight, because an early run replaces the run at
-    /// ``next`` on all machines.
+    /// For example, a scheduler starts the 03:00 run while this host's clock still shows 02:59:58. The tolerance is
+    /// small, because no process repeats an early run at the due time.
     package func startsEarly(at now: Int64) -> Bool { next - now <= min(Self.clockSkew, (next - last) / 10) }
 }

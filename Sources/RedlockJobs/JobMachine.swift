@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// The state machine that the holder of a job's lock follows, from acquiring the lock to releasing it.
+/// The state machine for the holder of a job's lock, from acquiring the lock to releasing it.
 ///
 /// A lock keeps runs from overlapping, but does not stop a late process from repeating a run. The rule: *a job locks
 /// its own name. The holder reads the job's record, decides whether a run is due, and stores the outcome before
@@ -15,7 +15,7 @@ package import RedlockCore
 /// is delayed, the next holder reads at least n + 2, and writes at least n + 4. A node accepts only a higher version,
 /// so neither delayed write can overwrite the next holder's record.
 ///
-/// The machine does no I/O. The client carries out each ``Action``, and stops if the lease ends before the work begins.
+/// This type does no I/O. The client carries out each ``Action``, and stops if the lease ends before the work begins.
 package struct JobMachine: Sendable {
     package enum Action: Sendable {
         /// Send the ``nodeRequest``, and pass the answers to ``JobMachine/receive(_:)``.
@@ -52,7 +52,7 @@ package struct JobMachine: Sendable {
     /// observers.
     package private(set) var skipped: Range<Int64>?
 
-    /// Creates the machine for a holder that has just acquired the lock. The first action is ``Action/askNodes``.
+    /// Creates the state machine for a holder that has just acquired the lock. The first action is ``Action/askNodes``.
     ///
     /// - Parameter now: The wall clock in milliseconds since 1970, as in all methods of this type.
     package init(_ request: RunRequest, lock: [UInt8], holder: RunAttempt.Holder, quorum: Quorum, at now: Int64) {
@@ -120,8 +120,8 @@ package struct JobMachine: Sendable {
             abandoned = latest.afterLease
             record.add(latest.afterLease)
         }
-        // Find the previous attempt at this run. It is normally stored under the run's key, but that key may have
-        // expired during a long attempt. In that case, use the abandoned attempt from the job's record.
+        // Find the previous attempt at this run. The run's own record may have expired during a long attempt, so fall
+        // back to the unfinished attempt in the job's record.
         let previous = [ofRun.latest?.afterLease, abandoned].compactMap { $0 }.first { $0.run.name == request.run.name }
         switch request.decide(after: previous, in: record, at: grantedAt) {
         case .begin(let number):
@@ -154,8 +154,8 @@ package struct JobMachine: Sendable {
         let pendingFrom = record.pendingFrom
         record.add(attempt)
         guard !request.isRerun || attempt.outcome == .succeeded else {
-            // This is a forced rerun that has not succeeded. Write only the job's key, so that the job's status shows
-            // the attempt. Leave the run's key unchanged, because it may record an earlier success.
+            // A forced rerun must not overwrite an earlier success under `runKey` unless it succeeds too. So write only
+            // to `jobKey`, which makes the job's status show the attempt.
             record.pendingFrom = pendingFrom
             state = .writing([.write(record, under: jobKey, for: nil)], then: next)
             return

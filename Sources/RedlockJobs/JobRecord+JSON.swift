@@ -8,10 +8,10 @@ extension JobRecord {
     /// outcomes. No record can reach this version by normal increments.
     private static let successRank: Int64 = 500_000_000_000_000
 
-    /// Returns the version to store with the record. A node compares these versions to decide which record is newer.
+    /// Returns the version to store with the record. A node keeps the record with the higher version.
     ///
-    /// Under a run's key, ``successRank`` is added to the version of a success, so that a failure can never replace a
-    /// success. The plain version cannot ensure that, because versions restart when the nodes lose their data.
+    /// Under a run's key, a failure must never replace a success. But versions restart after a data loss, so an old
+    /// failure could outrank a new success. Adding ``successRank`` to the version of a success prevents that.
     func storedVersion(under key: [UInt8]) -> Int64 {
         RecordKey.isOfRun(key) && latest?.outcome == .succeeded ? Self.successRank + version : version
     }

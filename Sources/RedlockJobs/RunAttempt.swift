@@ -4,7 +4,7 @@ package struct Run: Hashable, Sendable {
     package static let nameBytes = 128
 
     package let name: String
-    /// The due times of this run and of the next run, which supersedes it; nil if the job has no schedule.
+    /// The due times of this run and of the next run; nil if the job has no schedule.
     package let times: DueTimes?
 
     package init(name: String, times: DueTimes? = nil) {
@@ -30,7 +30,7 @@ package struct RunAttempt: Hashable, Sendable {
     package let startedAt: Int64
     /// The result of the attempt; nil while the attempt is running.
     package var outcome: Outcome?
-    /// When the attempt ended; nil while it is running, or if the process never recorded the end.
+    /// The end time, in milliseconds since 1970; nil if the attempt is still running, or its end was never recorded.
     package var endedAt: Int64?
     /// Whether this is the last attempt that the retry policy allows. Used only to display the job's status. To decide
     /// on a retry, each process applies its own maximum number of attempts.

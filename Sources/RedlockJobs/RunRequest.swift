@@ -1,10 +1,10 @@
 /// A process's request to perform a run, with the rules that decide whether an attempt is due. Times are in
 /// milliseconds.
 package struct RunRequest: Sendable {
-    /// The largest tolerated difference between the wall clocks of two processes. Beyond this limit, one process may
-    /// repeat a run that the other has completed.
+    /// The largest tolerated difference between the wall clocks of two processes, in milliseconds. Beyond this limit,
+    /// one process may repeat a run that the other has completed.
     package static let longestClockDifference: Int64 = 3_600_000
-    /// The cap on the backoff between attempts, as in a Kubernetes Job.
+    /// The cap on the backoff between attempts, in milliseconds. A Kubernetes Job has the same cap.
     package static let longestDelay: Int64 = 360_000
     /// The default number of attempts for a scheduled run: the first attempt and six retries, as in a Kubernetes Job.
     package static let scheduledAttempts = 7
@@ -12,15 +12,15 @@ package struct RunRequest: Sendable {
     package var run: Run
     /// The number of failed attempts after which the run is given up.
     package let attempts: Int
-    /// The backoff after the first failure. The delay doubles with each further failure.
+    /// The backoff after the first failure, in milliseconds. The backoff doubles with each further failure.
     package let retryDelay: Int64
-    /// The minimum time for which the nodes keep the run's record. If nil, the record is kept for as long as any
-    /// process may request this run; see ``lifetime``.
+    /// The minimum time for which the nodes keep the run's record, in milliseconds. If nil, the record is kept for as
+    /// long as any process may request this run; see ``lifetime``.
     package let retention: Int64?
     /// Whether to force one more attempt, regardless of the record. A forced attempt affects other processes only if it
     /// succeeds.
     package var isRerun = false
-    /// The maximum time between the due time and the start of the first attempt; nil for no limit.
+    /// The maximum number of milliseconds from the due time to the start of the first attempt; nil for no limit.
     package var startingDeadline: Int64?
     /// The time at which this process started scheduling the job; nil if the process was started for this one run, for
     /// example by cron.
@@ -28,8 +28,8 @@ package struct RunRequest: Sendable {
 
     /// Creates a request for a run.
     ///
-    /// - Parameter attempts: The maximum number of attempts; nil for the default. The default is ``scheduledAttempts``
-    ///   for a scheduled run. Any other run has no limit by default, because no later run would replace it.
+    /// - Parameter attempts: The maximum number of attempts. If nil, a scheduled run gets ``scheduledAttempts``, and
+    ///   any other run has no limit.
     package init(_ run: Run, attempts: Int?, retryDelay: Int64, retention: Int64?) {
         self.run = run
         self.attempts = attempts ?? (run.times == nil ? .max : Self.scheduledAttempts)
@@ -81,8 +81,8 @@ package struct RunRequest: Sendable {
 
     private func decideFirstAttempt(in record: JobRecord, at now: Int64) -> Decision {
         guard let due = run.times?.last else { return .begin(attempt: 1) }
-        // Catch up on a run that was due before this process started scheduling the job, but only if the job's record
-        // shows the run as pending. So a newly deployed job waits for its next due time.
+        // If the run was due before this process started scheduling, catch up only if the job's record shows that the
+        // run was missed. A newly deployed job has missed nothing.
         let wasMissed = record.pendingFrom.map { $0 <= due } ?? false
         if let scheduledSince, due < scheduledSince, !wasMissed { return .decline(.notPending) }
         if let startingDeadline, now > due + startingDeadline { return .decline(.tooLate) }
@@ -98,8 +98,8 @@ package struct RunRequest: Sendable {
         // that attempt's lock to expire has already delayed the retry.
         guard let end = failure.endedAt else { return 0 }
         let delay = delay(after: failure)
-        // Skip the backoff if the failed attempt seems to end `delay` or more in the future. Our clock or the previous
-        // holder's clock must be wrong, so the end time cannot be trusted.
+        // Skip the backoff if the failed attempt's end time is too far in the future. Either our clock or the previous
+        // holder's clock is wrong.
         guard end - now < delay else { return 0 }
         return min(end + delay, run.times?.next ?? .max) - now
     }

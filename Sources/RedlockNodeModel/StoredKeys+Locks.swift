@@ -126,7 +126,7 @@ extension StoredKeys {
         return .granted
     }
 
-    /// Extends the expiry of all keys, and creates the keys that are missing, as a repair requires.
+    /// Extends the keys of `resources` to the expiry of `entry`, and creates the keys that are missing.
     private mutating func prolong(_ entry: Entry, resources: [Int]) -> (answer: Answer, effect: Effect) {
         var answer = Answer.granted
         var effect = Effect.nothing
@@ -137,8 +137,7 @@ extension StoredKeys {
                 keys[resource]!.expiresAt = entry.expiresAt
                 effect = .raised(current)
             } else {
-                // Fail for lack of memory only if nothing has been written yet, because Redis checks for free memory
-                // only at a script's first write.
+                // Redis checks for free memory only at a script's first write, so later writes never fail with OOM.
                 if case .nothing = effect, let error = memoryError { return (.error(error), .nothing) }
                 set(entry, resources: [resource])
                 effect = .set(over: nil)

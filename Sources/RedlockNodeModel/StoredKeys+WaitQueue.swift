@@ -24,8 +24,8 @@ extension StoredKeys {
     /// Returns the key of a resource, or nil if the key is missing or only reserved for a waiter.
     func held(_ resource: Int) -> Entry? { keys[resource].flatMap { $0.isReserved ? nil : $0 } }
 
-    /// Returns the wait queue entry at `index`, after removing expired entries at that position. Returns nil at the end
-    /// of the queue. If `bound` is given, the queue is treated as ending just before `bound`.
+    /// Returns the first valid wait queue entry from `index` on, and removes the expired entries that it skips.
+    /// Considers only entries that sort before `bound`.
     mutating func entry(at index: Int, of resource: Int, before bound: WaitQueue.Order? = nil, wall: Int64)
         -> QueueEntry?
     {

@@ -48,7 +48,7 @@ package struct StoredKeys: Sendable {
     package struct Origin: Sendable {
         /// The number of the attempt that set the key. Attempts are numbered across the whole simulation.
         package var attempt: Int32
-        /// The client that set the key, as in-memory nodes number their clients; 0 if unknown.
+        /// The number of the client that set the key; 0 if unknown. In-memory nodes assign these numbers.
         package var client: UInt32
 
         package init(attempt: Int32 = 0, client: UInt32 = 0) {
@@ -65,7 +65,7 @@ package struct StoredKeys: Sendable {
         case deleted(Entry)
         /// A release removed one reader or one holder of a semaphore permit.
         case freed
-        /// A release kept the key, because the lock's minimum hold time is not over yet.
+        /// The lock was released, but its key stays until the minimum hold time is over.
         case left
         /// A fencing counter was raised. `owner` is the entry of the lock key at that time, if the key existed.
         case counterRaised(owner: Entry?)
@@ -88,8 +88,8 @@ package struct StoredKeys: Sendable {
     package internal(set) var keys: [Entry?]
     /// The readers or permit holders of each resource, in the order in which the server stores them.
     package internal(set) var sharedHolders: [[SharedHolder]]
-    /// The wait queue of each resource. Changes to a queue are not recorded, so ``undo(_:)`` empties the resource's
-    /// queue instead of restoring it.
+    /// The wait queue of each resource. Undo records do not include the queue, so ``undo(_:)`` empties it instead of
+    /// restoring it.
     package internal(set) var queues: [Queue]
     /// The fencing token that was accepted last for each resource; zero for none.
     package internal(set) var counters: [Int64]
@@ -117,7 +117,7 @@ package struct StoredKeys: Sendable {
 
     /// Changes since ``forgetChanges()``, oldest first.
     package private(set) var changes: [Change] = []
-    /// Messages on the channels of resources since ``forgetMessages()``, oldest first.
+    /// The Pub/Sub messages published since ``forgetMessages()``, oldest first.
     package internal(set) var published: [(resource: Int, message: Channel.Message)] = []
 
     package init(resources: Int = 0) {
@@ -142,8 +142,8 @@ package struct StoredKeys: Sendable {
         if queues[resource].expiresAt < wall, !queues[resource].entries.isEmpty { queues[resource] = Queue() }
     }
 
-    /// Returns the key of a resource, unless the key has expired or is only reserved. As in Redis' `keyIsExpired`, a
-    /// key is still live at the exact time of its expiry.
+    /// Returns a resource's key, unless it has expired or is reserved for a waiter. As in Redis' `keyIsExpired`, a key
+    /// is still live at the exact time of its expiry.
     @inline(__always)
     package func live(_ resource: Int, at reading: Int64) -> Entry? {
         guard let entry = keys[resource], Self.wall(reading) <= entry.expiresAt, !entry.isReserved else { return nil }
@@ -364,8 +364,8 @@ extension StoredKeys {
 // MARK: - Fencing tokens
 
 // These functions mirror the library's Lua scripts for Redis. As on a real server, fencing counters never expire, so
-// the node's clock cannot affect them. Only the maintenance command deletes old counters, after raising the low-water
-// mark.
+// the node's clock cannot affect them. Only `redlock admin forget-counters` deletes old counters, after raising the
+// low-water mark.
 
 extension StoredKeys {
     /// Returns the value that a proposed token must exceed: the fencing counter, or the low-water mark if the resource
@@ -382,8 +382,7 @@ extension StoredKeys {
         }
     }
 
-    /// Raises all fencing counters to at least `value`. No counter is lowered, because that would be equivalent to
-    /// losing the counter.
+    /// Raises all fencing counters to at least `value`.
     package mutating func raiseCounters(to value: Int64) {
         for resource in counters.indices where highest(resource) < value { setCounter(resource, to: value) }
     }

@@ -1,6 +1,6 @@
 extension Duration {
-    /// The unit suffix of a duration argument. The cases must stay ordered from shortest to longest, and `ms` must be
-    /// matched before `s`, which is a suffix of `ms`.
+    /// The unit suffix of a duration argument. Keep the cases ordered from the smallest unit to the largest. Parsing
+    /// must try `ms` before `s`, because `500ms` also ends in `s`.
     package enum Unit: String, CaseIterable, Sendable {
         case milliseconds = "ms"
         case seconds = "s"
@@ -31,8 +31,8 @@ extension Duration {
         self = .nanoseconds(Int64((seconds * 1e9).rounded()))
     }
 
-    /// The duration formatted as an argument, in the largest unit up to hours that divides it exactly. If no unit does,
-    /// the duration is rounded to milliseconds.
+    /// The duration as an argument, such as `90s` or `48h`. Uses the largest unit that gives a whole number, but never
+    /// days. Fractions of a millisecond are rounded.
     package var argument: String {
         let unit =
             Unit.allCases.last { $0 != .days && attoseconds.isMultiple(of: $0.length.attoseconds) } ?? .milliseconds

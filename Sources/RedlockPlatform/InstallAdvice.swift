@@ -18,7 +18,7 @@ package enum InstallAdvice {
     }
     #endif
 
-    /// Returns instructions for enabling a package trait, both for users of the library and for users of the command.
+    /// Returns instructions for enabling a package trait, both in the library and in the command-line tool.
     private static func enable(trait: String, package: String, command: String) -> String {
         "install \(package) and enable the package trait \(trait): add `traits: [\"\(trait)\"]` to the `.package(…)` of "
             + "redlock in your Package.swift, or build the command with `\(command)`"

@@ -4,7 +4,7 @@
 /// `poll` works on a copy of the socket list and the deadline. So each change wakes the waiting thread, which then
 /// polls again.
 public struct Poller {
-    /// An event. Marked `@unsafe` like `epoll_event`, so that the same calling code compiles with both pollers.
+    /// One result of a wait. It is `@unsafe` like `epoll_event`, so that callers compile with either poller.
     @unsafe package struct Event {
         fileprivate let number: UInt64
         fileprivate var isWritable = false

@@ -53,8 +53,8 @@ func setFlags(of descriptor: Int32, blocks: Bool) {
 }
 #endif
 
-/// TCP keepalive settings. They replace the system default of two hours, because a NAT or a load balancer would drop an
-/// idle connection sooner than that.
+/// TCP keepalive settings. By default, the system sends the first probe after two idle hours. A NAT or a load balancer
+/// would have dropped the connection by then.
 package enum KeepAlive {
     /// The idle time before the first keepalive probe, in seconds. ``intervalSeconds`` is the time between probes.
     package static let idleSeconds: Int32 = 15

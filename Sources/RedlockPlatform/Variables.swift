@@ -59,7 +59,7 @@ package struct Variables {
     private mutating func add(_ line: ArraySlice<UInt8>, position: String) throws(SettingError) {
         guard let first = line.first, first != UInt8(ascii: "#") else { return }
         let parts = line.split(separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
-        // The message does not repeat the line, because it may contain a password.
+        // The line may contain a password, so the error message does not quote it.
         guard parts.count == 2, parts[0].allSatisfy({ (0x41...0x5a).contains($0) || $0 == UInt8(ascii: "_") }) else {
             throw SettingError("\(position) must have the form NAME=value, as in REDLOCK_NODES=redis://a,redis://b")
         }

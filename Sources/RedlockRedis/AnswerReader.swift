@@ -24,24 +24,24 @@ struct AnswerReader {
     /// The replies received so far for the oldest pending command. A ``Question`` can consist of several Redis
     /// commands, such as `GET` and `PTTL`, and is answered once all their replies have arrived.
     private var gathered: [Reply] = []
-    /// The number of pending commands ahead of a repeated `AUTH`, whose reply must be discarded (see
-    /// ``skipNextExpected()``). Negative if no such `AUTH` is pending.
+    /// The number of pending commands ahead of an `AUTH` whose reply must be discarded (see ``skipNextExpected()``).
+    /// Negative if no such `AUTH` is pending.
     private var answersBeforeSkip = -1
     /// Whether the server accepts batches; false once a ``BatchScript`` has failed. A proxy may reject a script whose
     /// keys are on different backend servers.
     private(set) var takesBatches = true
     var markerCheck: MarkerCheck?
 
-    /// Returns true if the caller must now send a `GET` of the data-loss marker, and adds that `GET` to the pending
-    /// commands. The `GET` is needed if a lock command was sent since the previous one.
+    /// Records a `GET` of the data-loss marker as pending, if lock commands were sent since the last such `GET`.
+    /// Returns true if the caller must now send the `GET`.
     mutating func expectMarkerIfNeeded() -> Bool {
         guard expected.last(where: { $0.isVerb || $0.operation == nil })?.isVerb == true else { return false }
         expected.append(Expectation(nil))
         return true
     }
 
-    /// Adds the oldest pending command's answer to `answers`. If there is a ``MarkerCheck``, it may hold the answer
-    /// back.
+    /// Delivers the answer to the oldest pending command. A ``MarkerCheck`` may delay the delivery until it has ruled
+    /// out a data loss.
     private mutating func add(_ answer: Answer, to answers: inout [Answer]) {
         guard markerCheck != nil else { return answers.append(answer) }
         markerCheck?.add(answer, needsCheck: expected[oldest].isVerb, to: &answers)
@@ -95,9 +95,9 @@ struct AnswerReader {
             gathered.append(reply)
             guard gathered.count == question.replies else { return }
             let answer = Answer(gathered, to: question)
-            // The periodic server check (`identity`) also reads the data-loss marker, so pass that reply to the
-            // ``MarkerCheck``. A changed marker closes the connection only if earlier answers are still held back.
-            // Later answers are safe to deliver, because the engine first learns of the change from this answer.
+            // The `identity` question also reads the data-loss marker. If the marker has changed, answers that still
+            // await the ``MarkerCheck`` are unsafe, so the connection closes. Later answers are safe, because the
+            // `identity` answer tells the engine about the change first.
             if case .identity = answer {
                 try markerCheck?.compare(gathered[ServerInfoReader.markerReply], passingTo: &answers)
             }

@@ -1,10 +1,9 @@
 package import RedlockCore
 
-/// Consecutive release or extend commands on one connection that differ only in key and owner ID. They are sent as a
-/// single script, which is much cheaper for the server than one script per command.
+/// A batch of consecutive `release` commands or `extend` commands that differ only in key and owner ID. The batch is
+/// sent as a single script, which is much cheaper for the server than one script per command.
 package struct BatchScript {
-    /// The allowed number of commands in a batch. Fewer commands are sent individually; more are split into several
-    /// batches.
+    /// The allowed number of commands in a batch. One or two commands are sent without a batch.
     package static let lengths = 3...64
 
     /// The properties that all commands in one batch must share.
@@ -12,9 +11,10 @@ package struct BatchScript {
         /// The new TTL for a batch of extend commands; nil for a batch of releases.
         let milliseconds: Int64?
 
-        /// Determines which kind of batch a command can join; nil if the command must be sent alone. For example, a
-        /// command that is sent with `EVAL` instead of `EVALSHA` is never batched, because it may be a retry after a
-        /// failed batch.
+        /// Determines which kind of batch a command can join. Returns nil if the command cannot be batched.
+        ///
+        /// Only `EVALSHA` commands are batched. An `EVAL` command may be the retry after a failed batch, and another
+        /// batch could fail in the same way.
         package init?(_ command: borrowing Command) {
             guard case .digest = command.scriptMode, case .exclusive = command.mode else { return nil }
             switch command.verb {

@@ -170,9 +170,8 @@ extension BlockingConnection {
         do throws(Failure) {
             while replies.count < count { replies.append(try nextReply()) }
         } catch {
-            // If the write failed too, prefer the write error (`problem`), because the read error usually says only
-            // "connection closed". Keep the read error if it is a TLS error, which may explain a rejection, or if some
-            // replies have already arrived.
+            // A TLS error may explain why the server rejected the client. Other read errors usually say only
+            // "connection closed", so prefer the write error (`problem`) if no reply has arrived.
             if case .tls = error { throw error }
             throw replies.isEmpty ? problem ?? error : error
         }

@@ -2,8 +2,8 @@ package import RedlockCore
 
 /// Translates the engine's commands into Redis commands, and encodes them in RESP.
 package struct CommandFormatter {
-    /// The queue sort key of a request that is not in the wait queue, as text. Nearly every release sends this string,
-    /// so it is cached to avoid an allocation.
+    /// The placeholder sort key that a request sends if it is not in the wait queue. Nearly every release sends this
+    /// string, so it is cached to avoid an allocation.
     private static let lastOrder = WaitQueue.Order.last.description
 
     /// The encoded arguments of the command that is being built. `count` is the number of arguments.
@@ -135,8 +135,8 @@ package struct CommandFormatter {
         add(scratch)
     }
 
-    /// Encodes a batch as one script call. KEYS are the lock keys, followed by their wait queues for releases. All
-    /// owner IDs are concatenated in one argument.
+    /// Encodes a batch as one script call. KEYS are the lock keys. A batch of releases also passes the keys of the wait
+    /// queues, after the lock keys. All owner IDs are concatenated in one argument.
     mutating func format(_ batch: BatchScript) -> [UInt8] {
         guard let form = batch.form else { preconditionFailure("a batch script must not be empty") }
         let milliseconds = form.milliseconds

@@ -22,8 +22,8 @@ final class Connectors {
     private static let maximumIdle = 32
 
     let loop: EventLoop
-    /// Whether a connection to this node has ever completed its handshake. If so, error messages no longer suggest that
-    /// the server may expect TLS (`rediss://`) or may be twemproxy.
+    /// Whether a connection to this node has ever completed its handshake. Until then, error messages may include setup
+    /// hints, such as using `rediss://`.
     var hasWorked = false
     private var idle: [Connector] = []
 

@@ -14,14 +14,14 @@ struct MarkerCheck {
 
     init(marker: Reply) { self.marker = marker }
 
-    /// Appends the answer to `answers`, or holds it back until the marker has been checked. The order of the answers is
-    /// preserved.
+    /// Appends the answer to `answers`, or holds it back until the data-loss marker has been checked. The order of the
+    /// answers is preserved.
     mutating func add(_ answer: Answer, needsCheck: Bool, to answers: inout [Answer]) {
         if needsCheck || !withheld.isEmpty { withheld.append(answer) } else { answers.append(answer) }
     }
 
-    /// Compares the data-loss marker with its previous value, and delivers the answers that were held back. Throws
-    /// instead if the marker has changed while answers are held back.
+    /// Delivers the answers that were waiting for this read of the data-loss marker. If the marker has changed, such
+    /// answers are unsafe, so this method throws.
     mutating func compare(_ reply: Reply, passingTo answers: inout [Answer]) throws(ReplyReader.ProtocolError) {
         guard withheld.isEmpty || reply == marker else { throw .markerChanged }
         marker = reply

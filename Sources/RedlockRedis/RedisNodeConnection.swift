@@ -5,9 +5,8 @@ internal import RedlockIO
 /// cluster.
 ///
 /// The rule: *look up the primary before connecting, and close the connection when another server becomes the primary.*
-/// So the engine needs no knowledge of the topology. To the engine, a failover or a moved slot looks like a different
-/// server at the node's address, which leads to a quarantine and a reclaim. The engine's primary checks open new
-/// connections, so they repeat the lookup.
+/// So the engine needs no knowledge of the topology. To the engine, a failover or a moved slot looks as if the server
+/// at the node's address had been replaced, which leads to a quarantine and a reclaim.
 final class RedisNodeConnection {
     /// Creates a connection to one server, given its address, the key space and an event handler.
     typealias Connect = (NodeAddress, KeySpace, @escaping (ConnectionEvent) -> Void) -> RedisServerConnection
@@ -108,8 +107,8 @@ final class RedisNodeConnection {
         serverConnection.open()
     }
 
-    /// Adjusts the server info for replicas that the Sentinels or the cluster list, but that are not following this
-    /// primary. Such a replica could be promoted without this primary noticing.
+    /// Marks the handshake if a failover could go unnoticed. That is possible if the Sentinels or the cluster list
+    /// a replica that is not replicating from this primary.
     private func addingKnownReplicas(to handshake: Handshake) -> Handshake {
         guard case .server(var serverInfo) = handshake, let servers, let shown = serverInfo.replicas,
             shown.following < known.replicas

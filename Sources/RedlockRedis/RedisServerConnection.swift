@@ -65,9 +65,9 @@ final class RedisServerConnection {
 
     /// Connects, and sends the whole handshake in one write, so that it takes one round trip. The handshake consists of
     /// AUTH, SELECT, PING, the client's name and the queries for the server info. PING is needed to show that the
-    /// server is alive, because even a stopped process accepts connections.
+    /// server is alive, because the kernel accepts connections even while the server process is suspended.
     func open() {
-        // Send PING before the queries, because a server that rejects all commands gives the reason in its first reply.
+        // Send PING before the server info queries. If the server rejects all commands, the reply to PING says why.
         var commands = address.sessionCommands + [["PING"]]
         if let name = identity.connectionName { commands.append(["CLIENT", "SETNAME", name]) }
         askInHandshake(commands.map { $0.words } + ServerInfoReader.handshake(markerKey: keys.marker))
@@ -146,8 +146,8 @@ extension RedisServerConnection {
         if case .error(let text) = reply { readError(text, to: command) }
         if ["INFO", "TIME", "GET"].contains(command) { opening?.infoReplies.append(reply) }
         guard !socket.isClosed, let opening, opening.unanswered.isEmpty else { return }
-        // Find out whether the server is a cluster member, because keys get a hash tag on a cluster, and all clients
-        // must use the same keys. INFO normally shows this. If INFO is denied, send HELLO, which needs no permission.
+        // Every client must detect a cluster, because key names get a hash tag there. If INFO is denied, detect the
+        // cluster with HELLO, which needs no permission.
         if command != "HELLO", !keys.isOnCluster, case .error(let text) = opening.infoReplies[0],
             text.hasPrefix("NOPERM")
         {
@@ -178,9 +178,10 @@ extension RedisServerConnection {
         if command == "AUTH" || command == "SELECT" {
             return socket.end(words, kind: Reply.error(text).transientError == nil ? .denied : .turnedAway)
         }
-        // Other errors do not end the handshake: any reply shows that the node is alive, and an unusable node will fail
-        // the lock commands later. Report only the first error. Do not report cluster errors such as MOVED, or a
-        // failure to set the connection's name, which is only informational.
+        // Continue the handshake despite this error. If the node is unusable, the lock commands will fail later.
+        //
+        // Report only the first error. Ignore errors from the optional `CLIENT SETNAME`, and cluster replies such as
+        // MOVED.
         guard opening?.firstError == nil, command != "CLIENT", !Reply.error(text).showsCluster else { return }
         opening?.firstError = words
         handler(.handshakeError(words))
@@ -200,7 +201,7 @@ extension RedisServerConnection {
                 if opening != nil {
                     readHandshake(reply)
                 } else if isListener {
-                    // Close the connection after a transient error such as OOM. The error may have rejected a
+                    // Close the connection after a transient error such as OOM. The server may have rejected a
                     // subscription, and subscriptions are retried only on a new connection.
                     if let text = reply.transientError { throw ReplyReader.ProtocolError(description: text) }
                     if let push = reply.push { pushes.append(keys.untagged(push)) }

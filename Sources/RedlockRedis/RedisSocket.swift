@@ -5,9 +5,8 @@ internal import RedlockPlatform
 /// The I/O of one connection to a Redis server: the DNS lookup, the TCP or Unix socket, TLS, and the parsing of
 /// replies.
 ///
-/// Use this class only on the event loop. The handlers are called there too. hiredis is used only to parse replies and
-/// not for the socket, because the versions that distributions ship cannot set close-on-exec, try a second address or
-/// suppress SIGPIPE.
+/// Use this class only on the event loop. The handlers are called there too. hiredis only parses the replies. In its
+/// packaged versions, its socket code cannot set close-on-exec, try a second address or suppress SIGPIPE.
 final class RedisSocket {
     typealias ReplyHandler = (ReplyReader) throws(ReplyReader.ProtocolError) -> Void
 
@@ -25,7 +24,7 @@ final class RedisSocket {
     private let loop: EventLoop
     private let connectors: Connectors
     private let connector: Connector
-    /// The TLS layer; nil without TLS, and until the socket is connected.
+    /// The TLS layer. It is nil if the node does not use TLS, or if the socket is not connected yet.
     private var security: (any TransportSecurity)?
     private let reader: ReplyReader
     /// The owner's callbacks. They retain the owner, so they are set to nil when the connection ends, to break the
@@ -62,7 +61,7 @@ final class RedisSocket {
     ///
     /// - Parameters:
     ///   - onReplies: Called when bytes have been received. Must consume all complete replies from the reader.
-    ///   - onEnd: Called once, with the reason, when the connection ends, unless the owner closes the connection first.
+    ///   - onEnd: Called once, with the reason, when the connection ends. Not called after `close(discardUnsent:)`.
     func open(onReplies: @escaping ReplyHandler, onEnd: @escaping (String, Outage) -> Void) {
         handlers = (onReplies, onEnd)
         connector.resolver.resolve { [self] outcome in
@@ -159,8 +158,8 @@ extension RedisSocket {
         }
         guard let start = race.nextStart else { return }
         loop.perform(at: start) { [weak self] in
-            // Do nothing if this timer is stale. `nextStart` has changed if a connection attempt failed in the
-            // meantime, because the next address was then tried immediately.
+            // If a connection attempt has failed in the meantime, the next address was tried immediately and
+            // `nextStart` has changed. This timer is then stale.
             if self?.race.nextStart == start { self?.dialNextAddress() }
         }
     }
@@ -285,7 +284,7 @@ extension RedisSocket {
         end("TLS: \(failure)", kind: failure.kind == .other ? .turnedAway : .denied)
     }
 
-    /// Ends a dial that failed with this `errno` value.
+    /// Closes the connection, and reports the `errno` value `number` as the reason.
     private func end(_ number: Int32) {
         end(describeError(number), kind: number == ECONNREFUSED ? .refused : .unreachable)
     }

@@ -46,7 +46,7 @@ extension Reply {
         }
     }
 
-    /// The reply as an event on a subscription connection; nil if the reply is irrelevant there.
+    /// The reply as a Pub/Sub event; nil unless the reply is a push or an error.
     var push: Push? {
         switch self {
         case .push(let push): push

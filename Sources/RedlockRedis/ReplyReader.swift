@@ -17,8 +17,8 @@ protocol ReplySource {
     /// Maximum nesting depth of arrays. hiredis 1.x has no such limit, and frees arrays recursively.
     package static let maximumDepth = 7
 
-    /// Maximum size of a string that the reader can skip, in bytes. The reader skips oversized strings instead of
-    /// failing. The limit equals the longest string that Redis can store.
+    /// Maximum size, in bytes, of an oversized string that the reader skips instead of failing. Redis cannot store a
+    /// longer string.
     package static let maximumSkippedBytes = 512 << 20
     /// Maximum number of elements, and maximum size in bytes, of a reply to `SCAN` or `CLUSTER SLOTS`.
     private static let maximumKeys = 16_384
@@ -26,12 +26,12 @@ protocol ReplySource {
 
     /// The kind of replies to expect, which determines the size limits.
     package enum Content: Sendable {
-        /// Replies to lock commands, limited by `maximumReplyBytes` and `maximumElements`.
+        /// The small replies that locking produces, limited by `maximumReplyBytes` and `maximumElements`.
         case answers
         /// Large replies, such as those to `SCAN` and `CLUSTER SLOTS`. Each byte of a string is decoded as one Unicode
         /// scalar, because keys need not be UTF-8.
         case keys
-        /// Replies without limits. Only for tests, which start their own servers.
+        /// Any reply, without a size limit. Only for tests, which start their own servers.
         case anything
     }
 

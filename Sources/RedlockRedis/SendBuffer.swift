@@ -37,13 +37,14 @@ struct SendBuffer {
     /// Streams that have been flushed, kept to reuse their storage. The array never holds more streams than there are
     /// nodes.
     private var spare: [Stream] = []
-    /// The nodes that have rejected a ``BatchScript``. Batching stays off for them even after a reconnect. A new
-    /// connection first sends the pending releases; if these failed as a batch, their retries would arrive after newer
-    /// acquires.
+    /// The nodes that have rejected a ``BatchScript``.
+    ///
+    /// Batching stays off for these nodes even after a reconnect. Otherwise a batch of pending releases could be
+    /// rejected again, and newer acquires would overtake those releases.
     var refusingBatches = NodeSet()
-    /// The nodes that still need a `TIME` command. The engine sends `TIME` to each node separately, but this buffer
-    /// collects the nodes and adds one command for all of them. That way the nodes keep sharing one buffer, and later
-    /// commands are encoded once instead of once per node.
+    /// The nodes that still need a `TIME` command. The engine requests `TIME` for one node at a time, which would split
+    /// the buffer that the nodes share. So the requests are collected here, and added as one command for all these
+    /// nodes.
     private var askedForClock = NodeSet()
 
     /// Creates an empty buffer. The parameters are passed to ``CommandFormatter/init(label:keys:)``.
@@ -79,8 +80,8 @@ struct SendBuffer {
     /// Adds a command to the batch of each stream (shared buffer) whose nodes are all in `targets`. Returns the
     /// remaining targets.
     ///
-    /// No stream exists yet for the first command of a loop iteration, so that command is never batched. A single
-    /// caller therefore has no overhead from batching.
+    /// No stream exists yet for the first command of a loop iteration, so that command is never batched. A client that
+    /// sends one command at a time therefore pays nothing for batching.
     private mutating func addToBatches(_ command: borrowing Command, form: BatchScript.Form, for targets: NodeSet)
         -> NodeSet
     {
@@ -108,7 +109,7 @@ struct SendBuffer {
         streams[index].append(encoded, operation: operation)
     }
 
-    /// Moves some nodes of a stream to a new stream, which starts with a copy of the bytes buffered so far.
+    /// Gives `nodes` their own copy of the stream (shared buffer) at `index`.
     private mutating func splitOff(_ nodes: NodeSet, fromStreamAt index: Int) {
         streams[index].nodes = streams[index].nodes.subtracting(nodes)
         let newIndex = addStream(for: nodes)

@@ -75,12 +75,10 @@ package enum ServerInfoReader {
 }
 
 extension ServerInfoReader {
-    /// Returns the cause of a transient error, or nil for a permanent error, such as a command that is forbidden,
-    /// renamed or unsupported.
+    /// Returns the cause of a transient error, or nil for a permanent error such as `NOPERM`.
     ///
-    /// After a transient error the query is retried, because without the reply the client could miss a restart. A
-    /// permanent error is not retried, because endless retries would keep the node from ever voting. Proxies have their
-    /// own error messages, which are treated as transient only if they contain a known phrase.
+    /// After a transient error the client must retry, or it could miss a server restart. After a permanent error the
+    /// client must not retry, or the node would never vote.
     private static func transientCause(of error: String) -> NotReady.Cause? {
         switch error.prefix(while: { $0 != " " }) {
         case "LOADING": return .loading
@@ -116,18 +114,19 @@ extension ServerInfoReader {
         // only at a restart. So combine it with `master_replid2`, which changes at a promotion: it is set to the former
         // primary's replication ID.
         let former = word(info["master_replid2"]).flatMap { $0.allSatisfy { $0 == "0" } ? nil : $0 }
-        // Redis clears `master_replid2` after an hour without replicas. That would change the server's incarnation ID,
-        // although no data was lost. So fall back to the ID that is stored in the data-loss marker, if that ID has the
-        // same `run_id`.
+        // Redis clears `master_replid2` after an hour without replicas, which must not look like a data loss. So fall
+        // back to the incarnation ID in the data-loss marker, if `run_id` has not changed.
         let recorded = serverInfo.marker.flatMap { DataLossMarker($0)?.incarnation }.flatMap {
             $0.hasPrefix("\(process)/") ? $0 : nil
         }
         serverInfo.incarnation = former.map { "\(process)/\($0)" } ?? recorded ?? process
     }
 
-    /// Counts the server's online replicas: a replica is following if its lag is at most 1 s, and lagging otherwise. A
-    /// replica behind a network partition counts as lagging, because it stays `online`. A promoted replica is not
-    /// counted, because it disappears from INFO at once.
+    /// Counts the replicas that INFO lists as `online`. A replica is `following` if its lag is at most 1 s, and
+    /// `lagging` otherwise.
+    ///
+    /// A replica behind a network partition stays `online` while its lag grows. A promoted replica leaves the list at
+    /// once.
     private static func replicas(_ info: InfoText) -> ServerInfo.Replicas? {
         guard let count = info["connected_slaves"].flatMap({ UInt8($0) }) else { return nil }
         let online = (0..<count).compactMap { info["slave\($0)"]?.split(separator: ",") }.filter {

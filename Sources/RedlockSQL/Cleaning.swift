@@ -1,20 +1,20 @@
-/// Schedules clean-ups, which delete the rows of released and expired locks. Each clean-up scans one page of the table.
+/// Schedules clean-ups, which delete the rows of released and expired locks. Each clean-up scans one page: the next
+/// ``pageRows`` rows of the table.
 ///
 /// A busy client scans about two rows for each row that it may have inserted, so clean-ups keep up with new locks.
 struct Cleaning {
     /// The number of rows that one clean-up scans.
     static let pageRows = 500
-    /// The time between two clean-ups of a client that acquires few locks, in nanoseconds.
+    /// The time between clean-ups while the client acquires few locks, in nanoseconds.
     static let interval: Int64 = 1_000_000_000
 
-    /// The statement timeout of a clean-up. The timeout is short, because lock commands wait until the clean-up ends.
-    /// Without a timeout, a scan could take long: while an old transaction is open, the server may have to skip
-    /// millions of deleted rows.
+    /// The statement timeout of a clean-up. While an old transaction is open, a scan may have to skip millions of
+    /// deleted rows. Lock commands wait for the scan, so the timeout is short.
     static let longestMilliseconds = 100
     /// The delay before a failed clean-up is retried, in nanoseconds.
     static let retryDelay: Int64 = 5_000_000_000
 
-    /// The key after which the next page begins, as hexadecimal digits; nil before the first write.
+    /// The key after which the next clean-up starts, in hexadecimal; nil until `recordWrite` is called.
     private var cursor: String?
     private var writes = 0
     private var due = Int64.min
@@ -22,11 +22,10 @@ struct Cleaning {
 
     /// Records a command that may insert a row.
     mutating func recordWrite(_ key: [UInt8]) {
-        // Cap the count, to avoid a long burst of clean-ups. They run back to back until `writes` is below half a page.
+        // Cap the count, because a high count would cause a long burst of clean-ups.
         writes = min(writes + 1, Self.pageRows)
-        // Start the first scan at a random prefix of this key, such as "job:" for "job:42". A short-lived process
-        // cleans only one page. That page should contain the rows left by its earlier runs, whose keys are probably
-        // similar.
+        // Start the first scan near this key, at a random prefix such as "job:" for "job:42". A short-lived process
+        // scans only one page, and its earlier runs probably left rows with similar keys.
         if cursor == nil { cursor = key.prefix(Int.random(in: 0...key.count)).hexadecimal }
     }
 
@@ -44,7 +43,8 @@ struct Cleaning {
 
     /// Advances the cursor after a successful clean-up.
     ///
-    /// - Parameter last: The last key of the page; nil if the page was empty, which restarts the scan at the first key.
+    /// - Parameter last: The last key of the page; nil if the page was empty. After an empty page, the scan starts
+    ///   over.
     mutating func end(at last: String?) { cursor = last ?? "" }
 
     mutating func fail(at now: Int64) { retryAt = now + Self.retryDelay }

@@ -2,8 +2,8 @@ internal import RedlockCore
 
 /// Commands that run in one transaction and share one commit.
 ///
-/// If a command makes the transaction fail, the transaction is retried without that command, so that each command gets
-/// its own reply.
+/// If a command makes the transaction fail, only that command gets the error. The others are retried in a new
+/// transaction.
 struct SQLBatch {
     /// The maximum number of retries. The limit applies separately to three cases:
     ///

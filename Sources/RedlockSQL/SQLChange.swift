@@ -1,7 +1,7 @@
 internal import RedlockCore
 
-/// An uncontended acquire or a release. Many such changes can be combined into one statement, which is much cheaper for
-/// the server.
+/// A release, or an uncontended acquire. Many such changes can be combined into one statement, which is much cheaper
+/// for the server.
 struct SQLChange: Hashable, Sendable {
     var key: [UInt8]
     var ownerID: OwnerID

@@ -4,7 +4,8 @@ internal import RedlockIO
 /// The SQL statements that implement one command, and the function that turns their results into a reply. The
 /// statements run in one transaction.
 struct SQLCommandPlan: Sendable {
-    /// The command's key. A batch runs its command plans in key order, so that two clients rarely wait for each other.
+    /// The command's key. A batch runs its command plans in key order, so that two clients lock rows in the same order
+    /// and rarely deadlock.
     var key: [UInt8] = []
     var statements: [SQLStatement] = []
     /// Builds the reply from the results, one for each statement.
@@ -19,7 +20,7 @@ struct SQLCommandPlan: Sendable {
     /// The remaining time, in milliseconds, that is reported for a key that another client is acquiring. The time is
     /// short so that a waiter retries soon.
     private static let undecidedTime: Int64 = 5
-    /// The lifetime of a row without an expiry, in milliseconds: 200 years.
+    /// The lifetime that stands for "never expires", in milliseconds: 200 years.
     private static let endlessTime: Int64 = 200 * 365 * 86_400_000
 }
 
@@ -58,8 +59,8 @@ extension SQLCommandPlan {
         let state = SQLStatement.state(key: key)
         switch verb {
         case .acquire(let milliseconds, .plain):
-            // Try the cheap single statement first, because most keys are free. Only a refusal needs the follow-up,
-            // which also reads the key.
+            // Most keys are free, so try a single cheap statement first. If the key is not acquired, `followUp` tries
+            // again and also reads the key.
             let acquire = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: false)
             self.init(key, statements: [acquire]) { $0[0].isTaken ? .granted : .refused() }
@@ -86,9 +87,9 @@ extension SQLCommandPlan {
             self.init(
                 extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [acquire], ifAbsent: .refused())
         case .release(.nothing):
-            // Also run `clear` if another process may be renewing this lock, as with `redlock break` or a
-            // `LeaseTicket`. Until that renewal commits, the key may look expired, so `free` would skip it and leave it
-            // held. `clear` removes the owner ID even from an expired key.
+            // A foreign release (`redlock break` or a `LeaseTicket`) can race with the holder's renewal. Until the
+            // renewal commits, the key may look expired, and `free` skips expired keys. So also run `clear`, which
+            // removes the owner ID even from an expired key.
             let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
             self.init(key, statements: [.free(key: key, ownerID: ownerID)] + last) {
                 $0[0].changed > 0 ? .released : .missing
@@ -128,8 +129,8 @@ extension SQLCommandPlan {
 
     /// Creates a plan that extends a key.
     ///
-    /// If another process shares the lease and is committing a renewal, the key may briefly look expired, and the
-    /// update changes nothing. So the plan retries if the key still has this owner ID but was not extended.
+    /// Another process may be renewing the same lease. Until that renewal commits, the key may look expired, and our
+    /// update changes nothing. So the plan retries if the key has our owner ID but was not extended.
     ///
     /// - Parameter absent: The reply if the key does not exist.
     private init(

@@ -5,8 +5,8 @@ internal import RedlockCore
 protocol SQLConnection: AnyObject {
     func open()
 
-    /// Runs statements in one transaction. The connection must be open. Wait for a transaction's outcome before
-    /// starting the next, except just before closing.
+    /// Runs statements in one transaction. The connection must be open. The previous transaction must have finished,
+    /// unless the caller is about to close the connection.
     func run(_ statements: [SQLStatement])
 
     /// Whether the connection supports subscriptions. Valid once the connection is open.
@@ -25,8 +25,8 @@ protocol SQLConnection: AnyObject {
 enum SQLEvent {
     /// The server has accepted the client, and the connection is ready for transactions.
     case opened
-    /// The transaction was committed. `server` identifies the server that ran it, and is set if a proxy could have
-    /// switched servers.
+    /// The transaction was committed. Behind a proxy that may switch servers, `server` identifies the server that ran
+    /// the transaction.
     case committed([SQLResult], server: SQLResult? = nil)
     /// The transaction was rolled back.
     case rolledBack(SQLFailure)

@@ -12,17 +12,18 @@ struct DialFailure: Error, Hashable {
     }
 }
 
-/// The timeout of the TCP connect, in milliseconds. This is shorter than the timeout for opening the whole connection,
-/// so that a holder gives up on a dead primary quickly. After a failover, the new primary grants no new locks for a
-/// short time (the quarantine). The holder must restore its lock there within that time.
+/// The timeout of the TCP connect, in milliseconds.
+///
+/// After a failover, the new primary grants no new locks for a short time (the quarantine). A holder must restore its
+/// lock there within that time, so it must give up on the dead primary quickly.
 let tcpConnectTimeout: Int32 = 2_000
 
 /// Connects to one server on a background thread, because the client libraries block on DNS lookups and file reads.
 final class SQLConnector<Handle> {
     typealias Outcome = Result<Handle, DialFailure>
 
-    /// The maximum number of dial threads; further dials fail immediately. Threads can accumulate, because a dial
-    /// cannot be interrupted when its caller gives up.
+    /// The maximum number of concurrent connection attempts, each on its own thread. A limit is needed because a thread
+    /// keeps running after its caller has given up.
     private static var threads: Int { 8 }
 
     private let loop: EventLoop
@@ -34,7 +35,7 @@ final class SQLConnector<Handle> {
         self.connect = connect
     }
 
-    /// Starts a dial, and calls `answer` on the event loop even if the caller has given up. If the thread limit is
+    /// Starts to connect, and calls `answer` on the event loop even if the caller has given up. If the thread limit is
     /// reached, `answer` is called synchronously with a failure.
     func dial(_ address: NodeAddress, _ answer: @escaping (Outcome) -> Void) {
         guard running < Self.threads else {

@@ -12,11 +12,13 @@ package enum SQLCounters {
     }
 
     /// Deletes the fencing counters up to `cutoff`. First raises the low-water mark, which stands in for deleted
-    /// counters, so that fencing tokens never decrease. Rows that another transaction has locked are skipped. Each page
-    /// of rows is a separate, short transaction, because a deletion blocks acquires of its keys until the commit.
+    /// counters, so that fencing tokens never decrease.
+    ///
+    /// Each page of rows gets its own short transaction, because clients cannot acquire those keys until the commit.
+    /// Rows that another transaction has locked are skipped.
     ///
     /// - Parameters:
-    ///   - cutoff: The highest counter to delete, as microseconds since 1970.
+    ///   - cutoff: The highest counter to delete. Counters are based on the time, in microseconds since 1970.
     ///   - age: The minimum age of a deleted counter, by the server's clock. Newer counters are kept even if they are
     ///     below `cutoff`.
     ///   - prefix: The key prefix of the locks whose counters are deleted.

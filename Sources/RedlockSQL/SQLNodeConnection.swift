@@ -53,8 +53,7 @@ final class SQLNodeConnection {
     func open() { connection.open() }
 
     func close(discardUnsent: Bool) {
-        // Set the phase first, so that later events are ignored. The call to `run` below may deliver its result
-        // synchronously if the server is fast.
+        // Set the phase before calling `run`, which may deliver a result synchronously. That result must be ignored.
         phase = .closed
         // Try to send the commands that are still queued. Usually they are the releases of a client that is shutting
         // down.
@@ -151,7 +150,7 @@ final class SQLNodeConnection {
         }
     }
 
-    /// Whether a transaction ran on a different server than the handshake.
+    /// Whether `other` differs from the server identity read in the handshake.
     private func isAnotherServer(_ other: SQLResult?) -> Bool { server != nil && other != server }
 
     private func handleHandshake(_ handshake: Handshake) {

@@ -27,7 +27,7 @@ final class SQLPoller {
 
     /// Creates a poller with no subscriptions.
     ///
-    /// - Parameter handler: Receives the connection's events, with the replies to polls converted into pushes.
+    /// - Parameter handler: Receives the connection's events. Poll results arrive as subscription events.
     init(handler: @escaping (ConnectionEvent) -> Void) {
         self.handler = handler
     }
@@ -44,17 +44,15 @@ final class SQLPoller {
         }
     }
 
-    /// Marks a key as held, so that the next poll reports a release if the key is free. Called when this client tries
-    /// to acquire the key. Otherwise the poller would miss a competing client that acquires and releases the key
-    /// between two polls.
+    /// Marks a key as held when this client tries to acquire it. Another client may win the key and release it before
+    /// the next poll. Without the mark, that poll would see no change and report no release.
     func assumeHeld(_ key: [UInt8]) {
         for index in keys.indices where keys[index].isHeld == false && keys[index].name == key {
             keys[index].isHeld = true
         }
     }
 
-    /// Returns the reads for the next poll, if a poll is due. The replies arrive in order, in one or more connection
-    /// events.
+    /// Starts a poll if one is due, and returns one read command for each key.
     func questions(at now: Int64) -> [SQLCommandPlan] {
         guard let deadline, deadline <= now else { return [] }
         keys.removeAll { !$0.isWanted && $0.isHeld != nil }

@@ -21,9 +21,8 @@ enum SQLStatement: Hashable, Sendable {
     case clear(key: [UInt8], ownerID: OwnerID)
     /// Frees the key if it has this owner ID, and notifies the key's subscribers. Returns or changes a row on success.
     case free(key: [UInt8], ownerID: OwnerID)
-    /// Runs several acquires and releases of distinct keys, in order. Returns three columns for each changed key: the
-    /// key in hexadecimal, the owner ID, and the constant 0. Unchanged keys may be listed too, each with its holder's
-    /// owner ID.
+    /// Runs several acquires and releases of distinct keys, in order. Returns (hexadecimal key, owner ID, 0) for each
+    /// changed key. The result may also list unchanged keys, with their holders' owner IDs.
     case together([SQLChange])
     /// Stores a value, unless the key already has the same or a higher version. The version is stored in the owner ID's
     /// column, and the text in the label's column.

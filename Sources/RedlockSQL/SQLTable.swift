@@ -94,7 +94,7 @@ protocol BlockingTable {
     @discardableResult
     func run(_ statement: String) throws(SQLTable.Failure) -> SQLResult
 
-    /// Returns up to `limit` unexpired keys, beginning at `start`, sorted and in hexadecimal.
+    /// Returns the first `limit` unexpired keys from `start` on, sorted. The keys are hex-encoded.
     func liveKeys(from start: [UInt8], limit: Int) throws(SQLTable.Failure) -> SQLResult
 
     /// Deletes the old fencing counters in the page of rows after `cursor`. Returns the number of counters in the page,

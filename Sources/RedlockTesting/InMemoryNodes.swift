@@ -42,8 +42,8 @@ public final class InMemoryNodes: Sendable {
         var transports: [WeakTransport] = []
         /// The key prefix of the first client; nil until a client is created.
         var keyPrefix: [UInt8]?
-        /// The holder labels of all clients created so far. A stored key records which client set it as an index into
-        /// this array (in the key's `origin.client`). Index 0 means no client.
+        /// The holder labels of all clients created so far. A stored key's `origin.client` is an index into this array.
+        /// Index 0 means no client.
         var labels = [""]
         /// Incremented whenever a node handles a request or a test changes a node.
         var changes: UInt64 = 0
@@ -72,10 +72,9 @@ public final class InMemoryNodes: Sendable {
     ///
     /// - Parameters:
     ///   - count: 1 to 15.
-    ///   - clock: The clock of the nodes and of every `Redlock` on them. Default: the machine's.
-    ///   - keepsKeys: Whether a node keeps its keys across a restart and grants locks immediately, as a database does.
-    ///     Default true. If false, the node loses its keys, as Redis may: holders reclaim their locks, and new locks
-    ///     wait for the quarantine.
+    ///   - clock: The clock of the nodes and of every `Redlock` on them. Default: the system clock.
+    ///   - keepsKeys: Whether a node keeps its keys across a restart. Default true. If false, a restart erases the keys
+    ///     and starts a quarantine. Holders then restore their keys, and new locks wait until the quarantine ends.
     public init(_ count: Int, clock: ManualClock? = nil, keepsKeys: Bool = true) {
         precondition((1...Limits.nodes).contains(count), "expected 1 to \(Limits.nodes) nodes, got \(count)")
         let time = clock.map { TimeSource.manual($0.time) } ?? .machine
@@ -155,8 +154,8 @@ extension InMemoryNodes {
         }
     }
 
-    /// Returns the number of requests in the key's wait queue. If the working nodes differ, returns the smallest
-    /// number.
+    /// Returns the number of requests in the key's wait queue. Each node has its own queue, so the result is the
+    /// shortest length among the working nodes.
     ///
     /// Each `Redlock` instance queues at most one request on the nodes, and none while it holds the lock exclusively.
     /// Its other requests wait inside the process and are not counted.
@@ -243,7 +242,8 @@ extension InMemoryNode {
         nodes.change(index) { node, _ in node.delete(ResourceKey(bytes: key)) }
     }
 
-    /// Simulates another client's attempt that reached no quorum: sets the key on this node only, unless it exists.
+    /// Sets the key on this node only, unless the key exists. This simulates another client's attempt that reached no
+    /// quorum.
     ///
     /// - Returns: The owner ID of the simulated client.
     @discardableResult
@@ -459,8 +459,7 @@ extension InMemoryNodes.Node {
     /// - Parameters:
     ///   - key: The command's key, hashed once for all nodes.
     ///   - client: The index of the client's label.
-    ///   - publish: Called with each published message and its resource's key. May be skipped if the node has no
-    ///     subscribers.
+    ///   - publish: Receives each published message and its resource's key. A node without subscribers may not call it.
     mutating func execute(
         _ command: Command, on key: ResourceKey, at now: InMemoryNodes.Moment, client: UInt32 = 0,
         publish: (Channel.Message, [UInt8]) -> Void = { _, _ in }

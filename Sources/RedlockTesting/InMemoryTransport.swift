@@ -151,8 +151,8 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
     // MARK: Serving
 
     private func serve(_ node: Int) {
-        // Deliver the replies on the command connection first. Serving a new connection may complete its handshake and
-        // replace the command connection, whose replies would then be lost.
+        // Serve the command connection first. A new connection may replace it in `serveOthers`, and any undelivered
+        // replies would then be lost.
         serve(node, kind: .commands)
         serveOthers(node)
     }
@@ -309,7 +309,7 @@ extension Redlock {
     /// standard error.
     ///
     /// - Throws: `RedlockError` with the code `invalidArgument` if a setting is out of range, or with `system` if the
-    ///   process has run out of file descriptors. The event loop needs three.
+    ///   process cannot open the three file descriptors that the event loop needs.
     public convenience init(
         nodes: InMemoryNodes, configuration: Configuration = Configuration()
     ) throws(RedlockError) {

@@ -10,7 +10,7 @@ package import RedlockIO
 /// let redlock = try Redlock(nodes: nodes)
 /// let lease = try await redlock.acquire("invoice:42", waitingUpTo: .seconds(5), autoRenew: false)
 /// await clock.advance(by: .seconds(29))
-/// print(lease.isValid)  // false: the loss was reported a tenth of the TTL ahead
+/// print(lease.isValid)  // false: the lease counts as lost 3 s (a tenth of the TTL) before it expires
 /// ```
 ///
 /// Leases and events use this clock, including `Lease.remaining` and `Lease.isValid`. `Task.sleep` does not.

@@ -4,8 +4,8 @@ package import RedlockCore
 // session.
 
 extension Redlock {
-    /// Reads the keys on all nodes, and also waits for nodes that are still connecting. The result is indexed by key
-    /// and then by node: each element is that node's report or error.
+    /// Reads the keys on all nodes, including nodes that are still connecting. The result is indexed by key and then by
+    /// node: each element is that node's report or error.
     package func readKeys(at keys: [[UInt8]], endingAtQuorum: Bool = false) async -> [[Result<KeyReport, Vote.Failure>]]
     {
         let groups = Dictionary(grouping: keys.indices) { partition(of: keys[$0]) }

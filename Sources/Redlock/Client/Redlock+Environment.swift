@@ -65,8 +65,8 @@ package enum SharedSetting: String, CaseIterable {
 }
 
 extension Redlock.Configuration {
-    /// Applies the settings that `given` returns, except the node list. A setting for which `given` returns nil keeps
-    /// its current value, except that a TLS file is reset to nil.
+    /// Applies the settings that `given` returns, except the node list. A missing TLS setting is reset to nil. Any
+    /// other missing setting keeps its current value.
     package mutating func apply(_ given: (SharedSetting) -> SettingText?) throws(SettingError) {
         keyPrefixBytes = given(.keyPrefix)?.bytes ?? keyPrefixBytes
         partitions = try given(.partitions)?.number(in: Partition.counts) ?? partitions

@@ -17,19 +17,22 @@ extension Redlock {
         /// (`withLock`, `acquire`), and 36 to 66 s for jobs (`lead`, `once`, schedules).
         ///
         /// The quarantine begins when the first client detects a restart, a failover or a `FLUSHALL`. That client
-        /// stores a data-loss marker under the key `redlock:node` (after the ``keyPrefix``). During the quarantine,
-        /// holders restore their keys, and calls wait instead of failing.
+        /// records the data loss under the key `redlock:node` (after the ``keyPrefix``). During the quarantine, holders
+        /// restore their keys, and calls wait instead of failing.
         ///
-        /// For the first 36 s, the node's vote counts for a request only if every responding node grants the lock, and
-        /// for a job only if all nodes do. An attempt to acquire a lock must finish within the shortest quarantine.
+        /// The node is not fully trusted until 36 s after the quarantine began. Until then, a request counts the node's
+        /// vote only if every responding node grants the lock. A job counts the vote only if all nodes grant the lock.
+        ///
+        /// An attempt to acquire a lock fails if it outlasts the shortest quarantine.
         ///
         /// **A second holder is possible if nodes lose a holder's key, and the holder does not restore it within the
-        /// shortest quarantine among the clients of that lock.** ``Quarantine/fixed(_:)`` can rule that out. The
-        /// quarantine is modelled on the grace period of NFS (RFC 7530, section 9.6.2).
+        /// shortest quarantine among the clients of that lock.** ``Quarantine/fixed(_:)`` can rule that out.
+        ///
+        /// The quarantine is modelled on the grace period of NFS (RFC 7530, section 9.6.2).
         public var quarantine = Quarantine.automatic
 
-        /// The quarantine durations that apply unless ``quarantine`` is fixed. The `redlock` command changes them, so
-        /// that all its locks get the longer quarantine of a job. Tests and `redlock-sim live` change them too.
+        /// The durations for `Quarantine.automatic`. The `redlock` program overrides them to give every lock the longer
+        /// quarantine of a job.
         package var automaticQuarantine = Settings.standard.quarantineTimes
 
         /// Whether `withLock`, `acquire` and their variants are treated as requests or as jobs. Jobs have a longer
@@ -39,15 +42,16 @@ extension Redlock {
         /// Whether this client watches the wall clocks of the nodes and of this machine. Default true.
         ///
         /// A node whose clock is set forward, or runs too fast, expires its keys early. So the client reads each node's
-        /// clock (`TIME`) at most once a second along with other commands. The client sends `TIME` as a separate
-        /// command only while a lease is held.
+        /// clock (`TIME`) at most once a second, while it sends other commands or holds a lease.
         ///
         /// If a node's clock moves ahead of the client's clock, holders renew at once. If it moves ahead by more than
-        /// 3 s, this client also applies the ``quarantine`` to that node. If a lease's key disappears from a node, the
-        /// client restores the key, provided that a quorum still has it. Otherwise the lease is lost at once.
+        /// 3 s, this client also applies the ``quarantine`` to that node.
         ///
-        /// If this machine's wall clock jumps ahead of its boot clock, held leases are renewed immediately. A lease
-        /// that may have expired is invalid until it has been renewed.
+        /// If a node loses a lease's key, the client restores the key. If no quorum has the key any more, the lease is
+        /// lost at once instead.
+        ///
+        /// If this machine's wall clock jumps ahead of its monotonic clock, held leases are renewed immediately. A
+        /// lease that may have expired is invalid until it has been renewed.
         ///
         /// If this setting is false:
         ///
@@ -61,67 +65,67 @@ extension Redlock {
         /// The time that a node has to answer a command before the node is considered late. Default 500 ms; 1 ms to 1
         /// minute.
         ///
-        /// A late node gets no new attempts until it has caught up, but its replies still count. A call that needs the
-        /// replies of late nodes waits six times this timeout, but at most 3 s. A timeout above 3 s is used unchanged.
-        /// Automatic renewals wait as long as the lease is valid. So slow replies require a higher timeout only if they
-        /// take over 3 s.
+        /// A late node gets no new attempts until it has caught up, but its replies still count. A call waits up to six
+        /// times this timeout for late replies, limited to `max(3 s, nodeTimeout)`. Automatic renewals wait as long as
+        /// the lease is valid.
         ///
         /// For safety, keep the timeout above the slowest node's usual latency. After other nodes have lost data, the
-        /// slowest node may be the only one that still has a holder's key. A request waits no longer than this timeout
-        /// for that node to answer that the lock is held. During such a recovery, a timeout below 500 ms is raised to
-        /// 500 ms.
+        /// slowest node may be the only one that still has a holder's key. A request then waits only
+        /// `max(500 ms, nodeTimeout)` for that node to answer that the lock is held.
         ///
         /// The timeout covers one round trip. If the node list has a SQL server, a command may take three times as
         /// long, because it waits for the transaction in progress. With etcd it may take four times as long.
         ///
-        /// If a node leaves a command unanswered for ten times this timeout, and at least 30 s, the client closes the
-        /// connection and reconnects. This is called the silence timeout. The old connection is closed sooner if the
+        /// The *silence timeout* is ten times this timeout, and at least 30 s. If a node leaves a command unanswered
+        /// for that long, the client closes the connection and reconnects. The old connection is closed sooner if the
         /// node answers on a new connection.
         public var nodeTimeout = Duration(Settings.standard.nodeTimeout)
 
-        /// The time allowed for connecting and authenticating, after which another connection attempt starts in
+        /// The time allowed for connecting and authenticating. After this time, another connection attempt starts in
         /// parallel. Default 2 s; 1 ms to 1 minute. A SQL server gets at least 10 s.
         ///
-        /// A new client's requests wait for its first connection attempt; the ``nodeTimeout`` starts after that. When
-        /// connections close or nodes hang, each request waits long enough for one connection attempt and one late
-        /// reply. On Redis, that is 5 s by default. Once an outage has lasted twice that long, requests get no extra
-        /// time, and fail when their `waitingUpTo` time has passed.
+        /// A new client's requests wait for its first connection attempt; the ``nodeTimeout`` starts after that.
+        ///
+        /// During an outage, `waitingUpTo` is extended by up to the time for one connection attempt and one late
+        /// reply: 5 s by default on Redis. Once the outage has lasted twice that long, requests get no extra time.
         ///
         /// Keep this timeout below the ``quarantine``. After a failover, a holder must restore its key on the new
         /// primary within the quarantine, and cannot do so while a connection attempt hangs.
         public var connectTimeout = Duration(Settings.standard.connectTimeout)
 
         /// The allowed clock drift between this machine and the nodes, as a fraction of the TTL. Default 0.01; 0 to
-        /// 0.5. A lease is valid for its TTL minus this fraction and 2 ms.
+        /// 0.5. A lease is valid for TTL × (1 - `driftFactor`) - 2 ms.
         public var driftFactor = Double(Settings.standard.driftPartsPerMillion) / 1_000_000
 
         /// The delay before retrying when too few nodes responded. Default 100 ms; 1 ms to 1 minute. Up to 100 ms of
         /// jitter is added.
         ///
-        /// A waiting caller also polls at this interval if it expects no notification: another library holds the lock,
-        /// or this client cannot subscribe.
+        /// A waiting caller also polls at this interval if the holder uses another library, or if this client cannot
+        /// subscribe to release notifications.
         public var retryDelay = Duration(Settings.standard.retryDelay)
 
         /// The maximum random time that is added to ``retryDelay``. Default 100 ms; 0 to 1 minute.
         package var retryJitter = Duration(Settings.standard.retryJitter)
 
-        /// The polling interval of a waiting caller that receives no notification. Default 1 s; 1 ms to 1 hour. Up to
-        /// 50% of jitter is added.
+        /// The interval at which a waiting caller polls, in case a release notification is lost. Default 1 s; 1 ms to 1
+        /// hour. Up to 50% of jitter is added.
         ///
-        /// Polling is the fallback for a lost notification. Each poll costs one command per node and awaited resource.
-        /// A dead waiter keeps its place in the queue for twice this interval plus 0.5 s.
+        /// Each poll costs one command per node and awaited resource. A dead waiter keeps its place in the nodes' wait
+        /// queues for twice this interval plus 0.5 s.
         ///
-        /// If the nodes have no wait queues, tasks of one process pass a lock among themselves for this long, and then
-        /// wait for one ``retryDelay`` so that other processes can acquire it.
+        /// If the nodes have no wait queues, tasks of one process pass a lock among themselves for this long. Then they
+        /// pause for one ``retryDelay`` to give other processes a turn.
         public var fallbackDelay = Duration(Settings.standard.fallbackDelay)
 
         /// The maximum number of attempts per request; nil for no limit. Used by `redlock-sim live`, whose scenarios
         /// must end after a given number of attempts.
         package var maximumAttempts: Int?
 
-        /// The advance warning before a lease expires: the holder is told of the loss this long before the expiry.
-        /// Default nil: a tenth of the TTL, or of ``maximumHold`` if that is shorter. The margin may be 0 to half of
-        /// the TTL or maximum hold; a longer margin is reduced to half.
+        /// The time that a holder gets to stop its work. A lease that was not renewed is reported as lost this long
+        /// before it expires.
+        ///
+        /// Default nil: a tenth of the TTL. The range is 0 to half of the TTL, and a longer margin is capped. If
+        /// ``maximumHold`` is shorter than the TTL, these fractions apply to the maximum hold instead.
         public var lossMargin: Duration?
 
         /// The longest time that a lease may be held, renewals included; at least 10 ms. Default nil: no limit, so a
@@ -167,28 +171,29 @@ extension Redlock {
         /// only: clients with different settings still exclude each other.
         public var holder = Holder.process
 
-        /// The TLS files for all Redis, SQL and etcd nodes. Setting any file enables TLS. Unix sockets and URLs that
-        /// disable TLS are then rejected. A URL may name its own files instead.
+        /// The TLS certificate and key files for all Redis, SQL and etcd nodes. A URL may name its own files instead.
         ///
-        /// Redis needs the package trait `TLS`. Default: the system's CA certificates, no client certificate.
+        /// Setting any file here enables TLS. The client then rejects any URL that disables TLS or names a Unix socket.
+        ///
+        /// TLS to Redis needs the package trait `TLS`. Default: the system's CA certificates, no client certificate.
         public var tls = TLS()
 
         /// Provides a node's credentials if they change at run time, such as cloud tokens or passwords from a vault.
         /// Default nil: use the credentials in the URLs.
         ///
-        /// The argument is an element of ``Redlock/nodes``. Return nil to use the credentials in that node's URL. The
-        /// closure is not called for a URL with the option `password-file`; that file is read on the same schedule
-        /// instead.
+        /// The argument is an element of ``Redlock/nodes``. Return nil to use the credentials in that node's URL. If
+        /// the URL has the option `password-file`, the client reads that file instead of calling the closure.
         ///
-        /// The closure is called once a minute per node, and on each reconnect, which tries the previous result first.
-        /// A Redis connection then authenticates again; other stores keep their sessions. The client reconnects to a
-        /// failed node several times in the first second, and then up to twice a second, so cache a token for as long
-        /// as it is valid.
+        /// The closure is called once a minute per node. An open Redis connection authenticates again with the new
+        /// credentials. SQL and etcd connections keep their sessions.
+        ///
+        /// The closure is also called on each reconnect, but the client tries the previous credentials first. Cache
+        /// your tokens, because the client may reconnect several times a second.
         ///
         /// If the closure throws, the previous result stays in use, and you get the event
         /// ``Event/Kind/credentialsFailed``. If there is no previous result, the connection fails with the error's
-        /// text. A call of the closure is cancelled after a minute. If a call has not returned after 2 s, a reconnect
-        /// starts a second call in parallel and uses the first successful result.
+        /// text. If a call hangs for 2 s, a reconnect may start a second call in parallel. A call is cancelled after a
+        /// minute.
         public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?
 
         package private(set) var observers: [@Sendable (Event) -> Void] = []

@@ -46,8 +46,7 @@ extension Redlock {
     public static func nodes(
         inList list: String, named name: String = "the list of nodes"
     ) throws(RedlockError) -> NodeList {
-        // Split bytes, not characters: Swift treats CR LF as one character, and also a comma followed by a combining
-        // accent.
+        // Split bytes, because a Swift `Character` can hide a separator. For example, CR LF is a single character.
         var nodes: [String] = []
         var starts: [Int] = []
         for list in list.utf8.split(separator: UInt8(ascii: "|"), omittingEmptySubsequences: false) {

@@ -12,8 +12,8 @@ extension Redlock.Event {
         case error
     }
 
-    /// The level at which to log the event. On healthy nodes, requests and waiting leaders cause only
-    /// ``Severity/debug`` events.
+    /// The level at which to log the event. While the nodes are healthy, acquiring a lock or waiting to become the
+    /// leader causes only ``Severity/debug`` events.
     public var severity: Severity {
         switch kind {
         case .queued, .attempt, .vote, .fencingTokenRaised, .retry, .acquired, .renewed, .repaired, .released: .debug

@@ -4,7 +4,7 @@ internal import RedlockPlatform
 extension Redlock {
     /// An event that the client reports, for logs and metrics; see ``Redlock/events(bufferingNewest:)``.
     ///
-    /// A property that does not apply to an event is nil, and ``votes`` is empty.
+    /// A property that does not apply to an event is nil or empty.
     public struct Event: Hashable, Sendable {
         /// The kinds of events. More may be added, so a `switch` over them needs a default.
         public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
@@ -18,15 +18,16 @@ extension Redlock {
                 self.rawValue = rawValue
             }
 
-            /// The request is queued at ``Event/position``. Reported when the request queues behind others in this
-            /// process, and again whenever the nodes report a new position among the requests of all processes.
+            /// The request is queued at ``Event/position``. Reported when the request has to wait behind other requests
+            /// of this process. Also reported whenever its position changes in the queue on the nodes, which all
+            /// processes share.
             public static let queued = Kind(rawValue: "queued")
             /// An attempt began: all nodes are being asked. ``Event/attempt`` is its number.
             public static let attempt = Kind(rawValue: "attempt")
             /// A node voted on an attempt or a renewal. ``Event/votes`` contains only that vote.
             public static let vote = Kind(rawValue: "vote")
-            /// The fencing token was too low, so the client proposes the higher ``Event/proposedFencingToken`` to the
-            /// nodes. This takes another round trip.
+            /// A node rejected the fencing token as too low, so the client proposes a higher one:
+            /// ``Event/proposedFencingToken``. This takes another round trip.
             public static let fencingTokenRaised = Kind(rawValue: "fencingTokenRaised")
             /// An attempt failed and will be retried in ``Event/retryIn`` at the latest.
             public static let retry = Kind(rawValue: "retry")
@@ -47,11 +48,11 @@ extension Redlock {
             public static let renewalFailed = Kind(rawValue: "renewalFailed")
             /// The lease's key was set on a node where it was missing. ``Event/node`` is the node's endpoint.
             public static let repaired = Kind(rawValue: "repaired")
-            /// The lease was lost, and its holder has been notified. The lease expires in ``Event/expiresIn``. Not
-            /// reported for a shutdown.
+            /// The lease cannot be kept, and its holder has been told to stop. ``Event/expiresIn`` is the time left for
+            /// stopping. Not reported for a shutdown.
             public static let lost = Kind(rawValue: "lost")
-            /// A body is still running 5 s after the client has cancelled it, or the body of `runOnSchedule` is still
-            /// running when the next run is due. The body may be stuck.
+            /// Your `body` closure may be stuck: it is still running 5 s after the client cancelled it. Also reported
+            /// if the `body` of `runOnSchedule` is still running when the next run is due.
             public static let stillRunning = Kind(rawValue: "stillRunning")
             /// A lease was deallocated without being released. Renewal stops, and the lock expires.
             public static let dropped = Kind(rawValue: "dropped")
@@ -67,47 +68,46 @@ extension Redlock {
             public static let runStarted = Kind(rawValue: "runStarted")
             /// The run succeeded. ``Event/code`` is `notRecorded` if too few nodes recorded the success.
             public static let runSucceeded = Kind(rawValue: "runSucceeded")
-            /// An attempt at a run failed, or could not be recorded. ``Event/reason`` gives the cause. If the attempt's
-            /// process has died, the next holder of the job's lock reports the event. ``Event/code`` is
-            /// `attemptsExhausted` after the last attempt.
+            /// An attempt at a run failed, or could not be recorded. ``Event/reason`` gives the cause. After the last
+            /// attempt, ``Event/code`` is `attemptsExhausted`. If a process dies during an attempt, the next holder of
+            /// the job's lock reports the failure.
             public static let runFailed = Kind(rawValue: "runFailed")
             /// This process waits for ``Event/retryIn`` before retrying a failed run.
             public static let runDelayed = Kind(rawValue: "runDelayed")
             /// An attempt at a run was cancelled or shut down. Another process can take the run over.
             public static let runInterrupted = Kind(rawValue: "runInterrupted")
             /// Scheduled runs were skipped because they had not succeeded when the next run became due. ``Event/run``
-            /// is the first skipped run. A process that was waiting for a run reports the skip itself. If no process
-            /// was waiting, the next holder of the job's lock reports the skip.
+            /// is the first skipped run. Reported by a process that was waiting for that run, or else by the next
+            /// holder of the job's lock.
             public static let runSkipped = Kind(rawValue: "runSkipped")
             /// A connection to a node was established.
             public static let nodeConnected = Kind(rawValue: "nodeConnected")
-            /// A node is unavailable: its connection closed, or the first connection failed. The client keeps
-            /// reconnecting, next in ``Event/retryIn``. Reported once until ``nodeConnected``, and again only if the
-            /// kind of problem changes. ``Event/reason`` describes the problem:
+            /// A node is unavailable: its connection closed, or the first connection failed. The client tries again
+            /// after ``Event/retryIn``. During one outage, the event repeats only if the kind of problem changes.
+            /// ``Event/reason`` describes the problem:
             ///
             /// - There is no answer at the address.
             /// - The node answers, but cannot grant locks (wrong password, too many clients, a replica, a Sentinel).
             /// - The node answers that it is not ready.
             public static let nodeDisconnected = Kind(rawValue: "nodeDisconnected")
-            /// A node is slow or hangs: a command is unanswered after the node timeout. Reported once until
-            /// ``nodeResponsive`` or a reconnect.
+            /// A node is slow or hangs: a command is unanswered after the node timeout. Not reported again until the
+            /// node has recovered (``nodeResponsive``) or reconnected.
             public static let nodeStalled = Kind(rawValue: "nodeStalled")
-            /// A slow node answers in time again. With the defaults, this is reported after no reply has been late for
+            /// A slow node answers in time again. With the defaults, the node must first go without a late reply for
             /// 5 s (on SQL servers, 13 s).
             public static let nodeResponsive = Kind(rawValue: "nodeResponsive")
-            /// A node grants no new lock for ``Event/quarantineEndsIn``, because it may have lost locks that it
-            /// granted. ``Event/reason`` says why. See ``Configuration/quarantine`` and
-            /// ``Configuration/watchesClocks``.
+            /// A node may have lost locks, so it grants no new ones until ``Event/quarantineEndsIn`` has passed.
+            /// ``Event/reason`` gives the cause. See ``Configuration/quarantine`` and ``Configuration/watchesClocks``.
             public static let nodeQuarantined = Kind(rawValue: "nodeQuarantined")
             /// A node's clock has jumped or drifted ahead of this machine's clock, or the node has lost a key before
-            /// its expiry. Holders renew or repair their keys. ``Event/reason`` has the details. Reported at most once
-            /// a minute for each node.
+            /// its expiry. Holders renew their keys, or set them again. ``Event/reason`` has the details. Reported at
+            /// most once a minute for each node.
             public static let nodeExpiresEarly = Kind(rawValue: "nodeExpiresEarly")
             /// A quarantine ended, and the node grants locks again. Jobs have a longer quarantine by default, so they
             /// may still have to wait.
             public static let nodeQuarantineEnded = Kind(rawValue: "nodeQuarantineEnded")
             /// Two nodes in the list are the same server, so this node's vote does not count. ``Event/reason`` names
-            /// the other node. Reported once for each pair, until the pair changes.
+            /// the other node. Not reported again while the two nodes share that server.
             public static let sameServer = Kind(rawValue: "sameServer")
             /// The client could not check a node's identity or its clock. ``Event/reason`` names the check and the
             /// cause. Locking continues without that check. Reported once for each of the two checks on a node.
@@ -116,16 +116,16 @@ extension Redlock {
             /// once for each node.
             public static let nodeEvicts = Kind(rawValue: "nodeEvicts")
             /// ``Configuration/credentials`` or a password file failed to provide a node's credentials, so the previous
-            /// credentials stay in use. Reported once until a refresh succeeds.
+            /// credentials stay in use. Not reported again until a refresh has succeeded.
             public static let credentialsFailed = Kind(rawValue: "credentialsFailed")
             /// More than 16,384 releases were waiting for a node to reconnect, so the client dropped the oldest
             /// release. That lock's key stays on the node until its TTL expires.
             public static let releaseDropped = Kind(rawValue: "releaseDropped")
             /// This process makes requests faster than the nodes can answer: a request was refused, or a lease was
-            /// lost, while its command was waiting to be sent. Reported once until the backlog is empty.
+            /// lost, while its command was waiting to be sent. Not reported again until the backlog has cleared.
             public static let overloaded = Kind(rawValue: "overloaded")
-            /// The node refused a subscription, usually because its user may not use the channels `redlock:*`. Waiting
-            /// callers poll instead, and are not served in order. Reported once for each node.
+            /// The node refused a subscription, usually because its user lacks permission for the channels `redlock:*`.
+            /// Waiting callers poll instead, and are not served in order. Reported once for each node.
             public static let notificationsDenied = Kind(rawValue: "notificationsDenied")
             /// An internal error: the library's timer fires repeatedly without making progress. ``Event/reason`` names
             /// the component. Locking continues, but timers are up to 10 ms late from then on. Please report this bug.
@@ -140,7 +140,7 @@ extension Redlock {
         /// The sequence number of the request, in events about a lock; otherwise nil. Each partition of a ``Redlock``
         /// counts from 1. All events of one request, and of the resulting lease, have the same number.
         public var request: Int?
-        /// The ``Lease/id``, in events about a lease, starting with `acquired`. `redlock status` prints the same ID.
+        /// The ``Lease/id``, in `acquired` and all later events about that lease. `redlock status` prints the same ID.
         public var lease: String?
         /// The name of the run, in events about a job.
         public var run: String?
@@ -156,8 +156,8 @@ extension Redlock {
         public var node: String?
         /// The votes of the nodes; empty if the event involves no voting.
         public var votes: [NodeVote] = []
-        /// The number of the request's latest attempt to acquire the lock, from 1; nil if it was refused before its
-        /// first attempt.
+        /// The number of the request's latest attempt to acquire the lock, starting at 1; nil if the request made no
+        /// attempt.
         public var attempt: Int?
         /// The attempt number for ``run``, starting at 1 and counted across all processes.
         public var runAttempt: Int?
@@ -173,11 +173,9 @@ extension Redlock {
         public var retryIn: Duration?
         /// The node's remaining quarantine time, in ``Kind/nodeQuarantined``. Zero or more.
         public var quarantineEndsIn: Duration?
-        /// A lower bound on how long this process was paused, if a pause explains the event; otherwise nil. At least
-        /// 50 ms.
+        /// How long this process is known to have been paused: 50 ms or more. Nil unless a pause explains the event.
         ///
-        /// A pause means that the process was stopped, starved of CPU or suspended. After a pause, ``votes`` has only
-        /// the replies to commands that were sent after the pause. The other votes are `pending`.
+        /// A pause means that the process was stopped, starved of CPU or suspended.
         public var pause: Duration?
         /// A human-readable reason. The wording may change, so programs should use ``code`` and ``votes``.
         public var reason: String?

@@ -16,8 +16,8 @@ extension Redlock {
         public func makeAsyncIterator() -> AsyncStream<Event>.Iterator { stream.makeAsyncIterator() }
     }
 
-    /// Returns a stream of future events. If called before the first lock request, the stream also includes the first
-    /// 256 events since the client was created.
+    /// Returns a stream of the client's events. If you call this method before the first lock request, the stream
+    /// begins with the events so far (at most the first 256). Otherwise the stream has only new events.
     ///
     /// After the first call, the client no longer logs warnings and errors to standard error.
     ///

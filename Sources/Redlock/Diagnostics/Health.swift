@@ -10,11 +10,11 @@ extension Redlock {
         public let voting: Int
         /// The number of votes that a lock needs: more than half of the nodes.
         public let quorum: Int
-        /// The number of voting nodes that can fail without losing the quorum. After data loss, jobs may need every
-        /// node to be available.
+        /// The number of voting nodes that can fail without losing the quorum. Jobs are an exception: shortly after a
+        /// node has lost data, a job's lock may need the votes of all nodes.
         public let spare: Int
-        /// Whether the voting nodes can grant a lock. Stays true during a short quarantine, because requests wait until
-        /// the quarantine ends.
+        /// Whether the voting nodes can grant a lock. A node whose quarantine is about to end counts as voting, because
+        /// requests wait for it.
         public let hasQuorum: Bool
         /// The number of leases that this client holds.
         public let leases: Int

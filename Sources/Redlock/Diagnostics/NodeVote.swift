@@ -25,9 +25,9 @@ extension Redlock {
             public static let heldByAnother = Kind(rawValue: "heldByAnother")
             /// The node does not have the key, or no longer has it.
             public static let missing = Kind(rawValue: "missing")
-            /// The node had not responded when the other votes decided the outcome. If the lease is lost later, the
-            /// `lost` error includes the replies that have arrived since then. After a process pause, `pending` means
-            /// that the node has not answered any command sent after the pause.
+            /// The node had not answered yet when the other votes decided the outcome.
+            ///
+            /// After a pause of this process, a node is also `pending` until it answers a newly sent command.
             public static let pending = Kind(rawValue: "pending")
             /// The node was not asked, because another task of this process holds the lock or is ahead in the queue.
             public static let notAsked = Kind(rawValue: "notAsked")

@@ -26,9 +26,9 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let alreadyHeld = Code(rawValue: "alreadyHeld")
         /// No quorum of nodes was available before the wait timed out.
         public static let unavailable = Code(rawValue: "unavailable")
-        /// Too many nodes reject this client's user, password, permissions, database or TLS settings. A call fails with
-        /// this code immediately, or after 30 s if the settings have worked before. If the password comes from a file
-        /// or a closure, calls keep waiting instead, because the password may change.
+        /// Too many nodes reject this client's user, password, permissions, database or TLS settings. Calls fail at
+        /// once if the settings have never worked, and otherwise after 30 s. Exception: calls keep waiting if the
+        /// password comes from a file or a closure, because that password may change.
         public static let accessDenied = Code(rawValue: "accessDenied")
         /// The lease expired before the acquisition or extension completed.
         public static let expired = Code(rawValue: "expired")
@@ -39,7 +39,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let notExtended = Code(rawValue: "notExtended")
         /// The task was cancelled. This code appears only in events; the caller gets `CancellationError`.
         package static let cancelled = Code(rawValue: "cancelled")
-        /// The run succeeded, but no quorum recorded the success, so it may run again.
+        /// The run succeeded, but no quorum recorded the success, so the run may be repeated.
         public static let notRecorded = Code(rawValue: "notRecorded")
         /// An attempt at a run took longer than ``Redlock/JobPolicy/timeLimit``.
         public static let timeLimitExceeded = Code(rawValue: "timeLimitExceeded")
@@ -97,8 +97,8 @@ public struct RedlockError: Error, Hashable, Sendable {
     public var resource: Redlock.Resource? { parts.resource }
     /// The vote of each node; empty if no node was asked.
     public var votes: [Redlock.NodeVote] { parts.votes }
-    /// The outcome of the body of the call that threw this error: `success` if the body returned, and otherwise the
-    /// body's error, which may come from a nested lock. Nil if the body did not start. `==` ignores this property.
+    /// The outcome of the body that ran under the lock. The value is `success` if the body returned. Otherwise it holds
+    /// the body's error, which may come from a nested lock. Nil if the body did not start. `==` ignores this property.
     ///
     /// After `lost` or `shutDown`, use this property to find out whether the work completed, for example whether a
     /// payment was committed, or was declined or cancelled.
@@ -113,7 +113,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         storage = .parts(Parts(code: code, heading: heading, message: message, resource: resource, votes: votes))
     }
 
-    /// Creates an error whose message names the lock, so that its description does not repeat the name.
+    /// Creates an error from a message that already names the lock. The description does not add the name again.
     package init(_ code: Code, namingLock message: String, resource: Redlock.Resource, votes: [Redlock.NodeVote]) {
         storage = .parts(Parts(code: code, message: message, resource: resource, votes: votes))
     }

@@ -23,8 +23,8 @@ struct Callers {
         /// The generation of the session ID. Indices are reused, so this field detects a stale ID.
         var generation: UInt32 = 0
         var recipient: Caller?
-        /// The refusal reasons that were already reported in `stillWaiting` events. Cleared when an attempt finds the
-        /// lock held by another client.
+        /// The reasons for waiting that `stillWaiting` events have already reported. The set is cleared when an attempt
+        /// finds that another client holds the lock.
         var reasons: Set<String> = []
     }
 
@@ -59,8 +59,8 @@ struct Callers {
         return entries[index].recipient?.request
     }
 
-    /// Stores refusal reasons for a session, and returns whether any reason is new. Always returns false once
-    /// ``reasonsPerRequest`` reasons are stored.
+    /// Stores refusal reasons for a session, and returns whether any reason is new. Returns false if the session has
+    /// already reached the limit of ``reasonsPerRequest``.
     mutating func addReasons(_ reasons: [String], of session: SessionID) -> Bool {
         guard let index = index(of: session), entries[index].reasons.count < Self.reasonsPerRequest else {
             return false

@@ -45,7 +45,7 @@ extension Driver {
         observe(event)
     }
 
-    /// Returns a `stillWaiting` event if the refusal has a reason that was not reported yet; otherwise nil.
+    /// Returns a `stillWaiting` event that says why an attempt was refused, or nil if that reason was already reported.
     ///
     /// Waiting for another client's lock is normal, and is not reported. Waiting for a key that is not in this
     /// library's format is reported, because that key may not be a lock and may never expire.

@@ -85,8 +85,8 @@ final class Driver: @unchecked Sendable {
     private var messages: [Message] = []
     /// The directives that the engine has returned. Empty except while the driver is carrying them out.
     private var directives: [Directive] = []
-    /// The time when the engine first ran after the sockets were last flushed; nil if it has not run since. If the next
-    /// flush is late (`Limits.lateWrite`), the commands' timeouts restart, so that the nodes do not appear slow.
+    /// The time at which the engine first ran after the last socket flush; nil if it has not run yet. If the next flush
+    /// is late (`Limits.lateWrite`), the delay does not count against the nodes.
     private var unwrittenSince: Instant?
     var callers = Callers()
     /// The callers whose acquire or release has finished in the current batch of inputs. All are resumed together at
@@ -132,9 +132,9 @@ final class Driver: @unchecked Sendable {
         engine = Engine(policy, reportsSteps: observers.wantSteps)
     }
 
-    /// Starts the event loop and dials the nodes. The loop retains the driver until the shutdown.
+    /// Starts the event loop and connects to the nodes. The loop retains the driver until the shutdown.
     ///
-    /// - Parameter connectingOnDemand: Whether to delay dialling until a message needs the nodes.
+    /// - Parameter connectingOnDemand: Whether to delay connecting until a message needs the nodes.
     func start(connectingOnDemand: Bool = false) throws(EventLoop.SystemError) {
         try loop.start(
             onTimer: { self.timerFired(receivedUntil: Instant(nanoseconds: self.loop.servedAt)) },
@@ -159,8 +159,8 @@ final class Driver: @unchecked Sendable {
         if isClosed { afterClose.withLock { _ in iterate() } } else { loop.wakeNow() }
     }
 
-    /// Tells the inbox that a task is running again after its acquire or release. To batch messages, the ``Inbox``
-    /// delays them until all resumed tasks have called this function, or until ``Inbox/gatheringTime`` has passed.
+    /// Tells the ``Inbox`` that a task has resumed after its acquire or release. The inbox waits up to
+    /// ``Inbox/gatheringTime`` for all such tasks, so that their next messages form one batch.
     func callerContinues() {
         if inbox.withLock({ $0.countCaller() }) { loop.wakeNow() }
     }
@@ -241,8 +241,8 @@ extension Driver {
 
     private func health(trial: [AdminRequest.Answers]?) -> RedlockCore.Health {
         var health = engine.health(at: clock.now(), trial: trial)
-        // Count every call of `lead` that holds no lease as waiting. The engine's own count can be too low: between two
-        // terms as leader, such a call sleeps and has no session in the engine.
+        // A `lead` call without a lease counts as waiting. The engine misses such a call while the call sleeps between
+        // two terms as leader.
         health.waiting = max(health.waiting, candidates.withLock { $0 } - health.leases)
         return health
     }
@@ -304,9 +304,8 @@ extension Driver {
     }
 
     private func resumeAnswered() {
-        // Have the inbox hold messages back until all tasks resumed below have run, or until a timeout, so that their
-        // next commands share one socket write. Do not batch with a test's manual clock, because the timeout might
-        // never expire.
+        // Tell the inbox to wait for these callers, so that their next commands share one socket write. Skip this with
+        // a test's manual clock, because the wait might never time out.
         if !clock.isManual { inbox.withLock { $0.expect(callers: answered.count, at: clock.now()) } }
         for caller in answered { caller.resume() }
         answered.empty()

@@ -6,24 +6,23 @@ internal import RedlockCore
 /// one command. When the driver resumes several tasks together, they post their next messages one after the other, and
 /// each message would cause a separate write. So the inbox holds messages back until all of these tasks have run.
 struct Inbox {
-    /// The maximum time that messages are held back. A limit is needed because a resumed task may be waiting for a busy
-    /// actor, or for a thread.
+    /// The maximum time that the inbox holds messages back for resumed tasks. Without a limit, one task that waits for
+    /// a busy actor would delay all messages.
     static let gatheringTime = Nanoseconds.milliseconds(1)
-    /// The threshold for a large batch of messages. A smaller batch is sent as soon as all resumed tasks are running
-    /// again. A large batch waits for one more message, which the last of those tasks is probably about to post.
+    /// With at least this many messages, the inbox waits for the last resumed task to post its message. A smaller
+    /// batch is sent as soon as that task starts running.
     static let manyMessages = 16
-    /// A batch is full at this many messages times the number of nodes. A full batch is sent without waiting for the
-    /// remaining tasks, so that the nodes can work while those tasks run.
+    /// The size of a full batch, per node: with 3 nodes, a batch is full at 96 messages. A batch costs one socket write
+    /// per node, so more nodes need larger batches.
     static let messagesPerWave = 32
 
-    /// The number of queued messages that forces a flush. A flush costs one write for each node, so the threshold grows
-    /// with the number of nodes.
+    /// The number of messages in a full batch. A full batch is never held back, so that the nodes do not sit idle.
     private let waveSize: Int
     /// Whether the event loop has stopped. From then on, the thread that posts a message also drains the inbox.
     private(set) var isClosed = false
     private var messages: [Driver.Message] = []
-    /// The queued acquire messages, which are handled after ``messages``. They are kept separate so that no acquire
-    /// comes between two releases, because consecutive releases can be sent as one script call.
+    /// The acquire messages, which are handled after ``messages``. This order keeps releases together, so that they can
+    /// be sent as one script call.
     private var acquires: [Driver.Message] = []
     /// The number of callers that were resumed together and have not run yet.
     private var resumed = 0
@@ -45,8 +44,8 @@ struct Inbox {
         return resumed == 0 || count == waveSize
     }
 
-    /// Records that `count` callers are about to be resumed, so that messages are delayed until those callers have run.
-    /// Does nothing for a single caller, unless the inbox is already waiting for others.
+    /// Records that `count` callers are about to be resumed. If several are expected, the inbox holds messages back
+    /// until they have run.
     mutating func expect(callers count: Int, at now: @autoclosure () -> Instant) {
         guard !isClosed, count > 1 || resumed > 0 else { return }
         if deadline == nil { deadline = now() + Self.gatheringTime }

@@ -14,8 +14,8 @@ struct LeaseState: Sendable {
         let session: SessionID
         let mode: Mode
         fileprivate let ownerID: OwnerID
-        /// Whether the lease may have expired because the wall clock jumped ahead. The lease is then invalid until a
-        /// renewal succeeds. That renewal is called the check.
+        /// Whether a renewal must check that the lock is still held. Set when the wall clock jumps so far ahead that
+        /// the lease may have expired. The lease is invalid until that renewal succeeds.
         var needsCheck = false
         var isReleased = false
         var releaseBegun = false
@@ -104,8 +104,8 @@ extension LeaseState {
 }
 
 extension LeaseState {
-    /// Registers the caller to be resumed once a renewal shows whether the lock is still held after a clock jump.
-    /// Returns false if no such renewal is pending (see ``Values/needsCheck``); the caller is then not resumed.
+    /// Registers the caller to wait for the renewal that follows a clock jump (see ``Values/needsCheck``). Returns
+    /// false, and registers nothing, if no such renewal is pending.
     func awaitCheck(_ caller: Suspension) -> Bool {
         withLock { state in
             if state.needsCheck { state.watchers().awaitingCheck.append(caller) }
@@ -124,8 +124,8 @@ extension LeaseState {
         case over
     }
 
-    /// Starts the release, and registers the caller to be resumed when the release finishes. If the result is `over`,
-    /// the caller is not resumed.
+    /// Starts the release, and registers the caller to be resumed when the release finishes. If the lease is already
+    /// released, returns `over` and registers nothing.
     func beginRelease(of caller: Suspension) -> Release {
         let (release, handlers): (Release, [LossHandler]) = withLock { state in
             if state.isReleased { return (.over, []) }
@@ -159,8 +159,8 @@ extension LeaseState {
     /// Cancels the holder's body as if the lease were lost, but keeps renewing the lease. If the lease is already lost,
     /// the earlier error is kept.
     ///
-    /// Unlike a real loss, stepping down does not clear ``Values/needsCheck``. After a clock jump, the renewal's result
-    /// is still needed to tell whether the lock protected the work.
+    /// ``Values/needsCheck`` is left unchanged. If the clock has jumped, a renewal must still check whether the lock
+    /// protected the work.
     func stepDown(_ reason: RedlockError) {
         let handlers = withLock { state in
             let watchers = state.watchers()

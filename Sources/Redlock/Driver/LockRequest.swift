@@ -68,7 +68,8 @@ extension LockRequest {
         }
     }
 
-    /// Stores the outcome. Returns the caller to resume, or nil if the caller has not suspended yet.
+    /// Stores the outcome, and returns the suspended task that must now be resumed. Returns nil if the task has not
+    /// suspended yet.
     func finish(_ outcome: Outcome) -> Suspension? {
         state.withLock { $0.outcome.fill(outcome) }
     }

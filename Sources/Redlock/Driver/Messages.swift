@@ -4,8 +4,8 @@ internal import RedlockCore
 // users see them.
 
 extension Refusal {
-    /// Returns the message for a thrown error. If several resources were requested, the message names the resource that
-    /// is held.
+    /// Returns the message for a thrown error. If several resources were requested, the message names the one that
+    /// blocked the request.
     func message(on resource: Resource) -> String {
         guard reason == .heldByAnother else { return "could not acquire lock '\(resource)': \(message)" }
         let name = takenName.flatMap { resource.all.dropFirst(Int($0)).first } ?? resource

@@ -21,7 +21,7 @@ final class Observers: Sendable {
         /// The running drivers. Weak references are avoided for speed: once an object has a weak reference, every
         /// retain of that object is slower.
         var drivers: [Driver] = []
-        /// The callbacks to run when the last driver stops, by observer ID; nil after that.
+        /// The callbacks to run when the last driver stops, by observer ID. Nil once that driver has stopped.
         var endings: [Int: @Sendable () -> Void]? = [:]
     }
 
@@ -36,8 +36,8 @@ final class Observers: Sendable {
                 early: isUnobserved ? [] : nil))
     }
 
-    /// Whether the engines must also report routine steps, such as attempts and votes. These reports cost time, so they
-    /// are off if nobody can receive them.
+    /// Whether the engines must also report routine steps, such as attempts and votes. To save time, this is false if
+    /// nobody can receive the reports.
     var wantSteps: Bool { state.withLock { !$0.observers.isEmpty || $0.early != nil } }
 
     func attach(_ driver: Driver) { state.withLock { $0.drivers.append(driver) } }

@@ -7,10 +7,7 @@ internal import RedlockPlatform
 /// down. In tests, the manual clock can also tell that the task is waiting.
 final class Sleep: Sendable {
     let end: Instant
-    /// Whether the sleep ends when its task is cancelled.
-    ///
-    /// A shutdown ends all running sleeps, regardless of this flag. A sleep that starts during the shutdown ends
-    /// immediately only if this flag is true.
+    /// Whether the sleep ends when its task is cancelled. If true, a sleep begun during a shutdown ends at once.
     let isInterruptible: Bool
     /// A callback that runs on the event loop when the timer expires. Not called if the sleep is interrupted.
     fileprivate let onExpiry: @Sendable () -> Void
@@ -66,7 +63,7 @@ struct SleepTimers {
         while let sleep = running.take(dueAt: .distantFuture) { sleep.finish() }
     }
 
-    /// Ends all running sleeps. From now on, a new sleep ends immediately if it is interruptible.
+    /// Ends all running sleeps. From now on, a new sleep with `isInterruptible` ends immediately.
     mutating func shutDown() {
         isShuttingDown = true
         interruptAll()

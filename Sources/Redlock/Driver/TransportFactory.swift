@@ -11,8 +11,8 @@ internal import RedlockEtcd
 
 /// Creates the transport for a list of nodes, according to each node's store (Redis, SQL or etcd).
 package enum TransportFactory {
-    /// Loads the client library of a SQL or etcd node, and an etcd node's certificates, in advance, because the event
-    /// loop must not block on disk I/O. Returns an error message, or nil on success.
+    /// Preloads the files that a SQL or etcd node needs, because the event loop must not block on disk I/O. These files
+    /// are the client library and, for etcd, the certificates. Returns an error message, or nil on success.
     static func prepare(_ address: NodeAddress) -> String? {
         #if Etcd
         if address.store == .etcd { return EtcdTransport.prepare(address) }
@@ -42,7 +42,7 @@ package enum TransportFactory {
     /// Creates a transport that uses the credentials in the addresses.
     ///
     /// - Parameters:
-    ///   - nodeTimeout: The timeout per round trip. If a vote times out, an etcd transport switches to another cluster
+    ///   - nodeTimeout: The timeout per round trip. After a timeout, an etcd transport switches to another cluster
     ///     member. Pass nil to stay with the same member.
     ///   - isReadOnlyClient: Whether the client acquires no locks and only inspects the servers, as `redlock doctor`
     ///     does.

@@ -13,7 +13,7 @@ struct WallClockBesideBoot: Sendable {
     /// The time limit for reading the wall clock, in nanoseconds. A slower reading is discarded, because the process
     /// may have been paused during it.
     private static let longestReading: Int64 = 100_000
-    /// The maximum number of readings to verify a jump. If all of them take too long, the jump is not reported.
+    /// The maximum number of readings to verify a wall-clock jump. If every reading is too slow, no jump is reported.
     private static let readings = 8
 
     private let wall: @Sendable () -> Int64

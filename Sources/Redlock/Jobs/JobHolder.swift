@@ -20,7 +20,7 @@ package struct JobHolder<Held: Lease>: Sendable {
         machine = JobMachine(request.rules, lock: request.key, holder: holder, quorum: redlock.majority, at: now)
     }
 
-    /// Reads the job's record. If an attempt is due, stores in the record that the attempt has started.
+    /// Reads the job's record. If an attempt is due, writes the start of the attempt to the record.
     ///
     /// - Returns: The attempt, or the reason for not starting one; nil if the lease became invalid first.
     /// - Throws: `CancellationError`, or `unavailable` if no quorum could read and write the record within one TTL.
@@ -50,8 +50,8 @@ package struct JobHolder<Held: Lease>: Sendable {
 
     /// Stores and reports the outcome of the attempt, and releases the lock.
     ///
-    /// - Throws: `notRecorded` if the attempt succeeded but no quorum stored the success. `lost` if the success is
-    ///   stored but the lock was lost, so another holder may have run concurrently.
+    /// - Throws: `notRecorded` if no quorum stored the success, or else `lost` if the lock was lost and another holder
+    ///   may have run concurrently. Nothing is thrown unless `outcome` is `.succeeded`.
     package consuming func finish(_ outcome: RunAttempt.Outcome) async throws(RedlockError) {
         let attempt = machine.finish(outcome, at: clock.wallMilliseconds)
         let votes = await store(outcome)
@@ -70,15 +70,14 @@ package struct JobHolder<Held: Lease>: Sendable {
     /// Stores the outcome in the job's record. Returns nil if a quorum has stored it; otherwise returns the votes of
     /// the last try.
     ///
-    /// Only the write of a success is retried, because an attempt with no stored outcome is treated as failed anyway.
-    /// Retries continue for one TTL. After that, they stop as soon as the lease is invalid or the caller has been asked
-    /// to stop.
+    /// Only the write of `.succeeded` is retried, because a missing outcome already counts as a failed attempt.
+    /// Retries continue for one TTL, and after that until the lease is invalid or the caller is asked to stop.
     private mutating func store(_ outcome: RunAttempt.Outcome) async -> [Vote]? {
         let earliestEnd = clock.now() + lease.ttl
         while case .retry(let votes) = await askNodes() {
             let hasTime = clock.now() < earliestEnd || lease.isValid && !WaitScope.isInterrupted
-            // Stop retrying once the lease's release has begun. A shutdown releases an expired lease and then closes
-            // the connections, so further retries could not reach the nodes.
+            // Stop retrying if a shutdown has begun to release the lease. The shutdown closes the connections next, so
+            // further retries could not reach the nodes.
             guard outcome == .succeeded, hasTime, !lease.state.releaseBegun else { return votes }
             await backOff()
         }
@@ -112,8 +111,7 @@ extension JobHolder {
         )
     }
 
-    /// Reports `runSkipped` for a run that this process was waiting to perform. Does nothing if the job's record
-    /// already shows the run as missed, because `reportFindings` reports those runs.
+    /// Reports `runSkipped` for a run that this process has given up on, unless `reportFindings` reports that run.
     func reportGivingUp(_ run: Run) {
         guard let due = run.times?.last, machine.skipped?.contains(due) != true else { return }
         reportSkip(of: run.name, reason: "the run has not succeeded, and it is too late to start an attempt")

@@ -35,7 +35,7 @@ extension Redlock {
     /// `body` has returned. A waiting process is notified of the release immediately, and becomes the leader after one
     /// round trip, unless nodes are in quarantine.
     ///
-    /// The signal of ``withWaitsEnding(when:isolation:_:)`` ends a term in the same way.
+    /// The leader steps down in the same way when ``withWaitsEnding(when:isolation:_:)`` signals a graceful shutdown.
     ///
     /// - Parameters:
     ///   - resource: The name of the leader lock.

@@ -39,8 +39,8 @@ extension Redlock {
     ///   deadline has passed.
     /// - Throws: The same errors as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``; `CancellationError` if
     ///   `body` returned after its caller was cancelled; or ``RedlockError`` with the code `timeLimitExceeded`,
-    ///   `attemptsExhausted`, or `notRecorded` if no quorum has stored the success. Storing is retried until the lease
-    ///   is lost or the caller is cancelled, and for at least one TTL.
+    ///   `attemptsExhausted` or `notRecorded`. The last means that no quorum stored the success. The client retries
+    ///   that write for one TTL, and after that until the lease is lost or the caller is cancelled.
     @discardableResult
     public func once<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,
@@ -101,7 +101,7 @@ extension Redlock.Lease {
         RedlockError(.lost, "the lease ended before the work finished", resource: resource)
     }
 
-    /// Starts a timer that cancels the holder's body after `limit`. Renewal of the lease continues.
+    /// Starts a timer that cancels the job's work after `limit`. Renewal of the lease continues.
     fileprivate func stop(after limit: Duration) -> Sleep {
         let reason = RedlockError(.timeLimitExceeded, "time limit of \(limit) exceeded", resource: resource)
         let timer = Sleep(until: driver.clock.now() + Nanoseconds(limit)) { [state] in state.stepDown(reason) }

@@ -12,11 +12,10 @@ package enum RunStart<Held: Lease>: Sendable {
 }
 
 extension Redlock {
-    /// Acquires the job's lock, and starts an attempt if one is due. If the previous attempt failed, the function also
-    /// waits for the retry delay.
+    /// Starts an attempt at the job's run, if one is due.
     ///
-    /// The function first looks for a stored success, so that the caller does not wait for the lock if the run is
-    /// already done.
+    /// If the run has already succeeded, the function returns without waiting for the job's lock. Otherwise it acquires
+    /// the lock. If the previous attempt failed, it also waits for the retry delay.
     package func beginRun<Held>(_ request: inout JobRequest, kind: LockKind<Held>, until deadline: Instant) async throws
         -> RunStart<Held>
     {
@@ -84,7 +83,7 @@ extension Redlock {
         return reading.records[0].latest.flatMap { $0.outcome == .succeeded ? $0 : nil }
     }
 
-    /// Reads the job record that is stored under `key`. `lock` is the key of the job's lock, and selects the partition.
+    /// Reads the job record under `key`, in the partition of the job's lock. `lock` is that lock's key.
     package func readRecord(under key: [UInt8], of lock: [UInt8], endsAtQuorum: Bool = false) async -> RecordReading {
         var request = RecordReading.request(for: [key])
         request.endsAtQuorum = endsAtQuorum

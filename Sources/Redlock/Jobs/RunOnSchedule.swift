@@ -58,8 +58,7 @@ extension Redlock {
         }
     }
 
-    /// Makes an attempt at the run if one is due. Returns true if this process is finished with the run, and false if
-    /// it must try again.
+    /// Tries once to perform the scheduled run that is due, if any. Returns false if this process must try again.
     private func settleRun<Held>(
         _ request: inout JobRequest, kind: LockKind<Held>, isolation: isolated (any Actor)?,
         _ body: (JobRun<Held>) async throws -> Void

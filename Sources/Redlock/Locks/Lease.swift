@@ -84,9 +84,9 @@ extension Redlock.Lease {
     /// Whether the lease is valid now: it has not expired or been released, and its holder has not been told to stop
     /// (``loss``).
     ///
-    /// If this machine's wall clock jumps ahead of its boot clock by more than the remaining validity, the machine may
-    /// have been suspended, as can happen to a virtual machine. The client then renews the lease immediately, and the
-    /// lease is invalid until a quorum of nodes has confirmed the renewal.
+    /// A sudden forward jump of the local wall clock can mean that the host was suspended, as can happen to a virtual
+    /// machine. If the jump exceeds the remaining validity, the client renews the lease immediately. The lease is
+    /// invalid until a quorum of nodes has confirmed that renewal.
     ///
     /// The result can become stale immediately, because a process can be paused at any point for any length of time.
     /// Compare ``remaining`` with the time that your next step takes, and have the protected resource check a fencing
@@ -139,8 +139,8 @@ extension Redlock.Lease {
     /// Waits until the lease is lost, and returns the reason. Returns nil if the lease is released first, or if the
     /// waiting task is cancelled first.
     ///
-    /// A loss is reported ``Redlock/Configuration/lossMargin`` before the lease expires, unless this process was
-    /// paused. After a reported loss, the lease cannot be extended.
+    /// Unless this process is paused, the client reports a loss ahead of the lease's expiry.
+    /// ``Redlock/Configuration/lossMargin`` sets how far ahead. A lost lease cannot be extended.
     @discardableResult
     public func waitForLoss() async -> RedlockError? {
         let promise = ReplyPromise<RedlockError?>()
@@ -188,9 +188,11 @@ extension Redlock.Lease {
     ///
     /// - Parameter ttl: 10 ms to 24 hours; nil for the TTL that the lease was acquired with.
     /// - Returns: The new expiry time.
-    /// - Throws: ``RedlockError`` with the code `notExtended` if no quorum extended the lease, by default within 3 s
-    ///   (it stays valid until its previous expiry), `expired` if it had already expired, `lost` or `released` if it
-    ///   has ended, or `invalidArgument` for the TTL.
+    /// - Throws: ``RedlockError`` with one of these codes:
+    ///   - `notExtended`: no quorum extended the lease in time (3 s by default). The previous expiry still applies.
+    ///   - `expired`: the lease had already expired.
+    ///   - `lost` or `released`: the lease has ended.
+    ///   - `invalidArgument`: the TTL is out of range.
     @discardableResult
     public func extend(ttl: Duration? = nil) async throws(RedlockError) -> ContinuousClock.Instant {
         if let ttl { try redlock.configuration.checkTTL(ttl, of: resource) }
@@ -205,12 +207,15 @@ extension Redlock.Lease {
         return driver.clock.time(of: try outcome.get())
     }
 
-    /// Releases the lock on all nodes. Returns when a quorum confirmed the release, when too many nodes have failed, or
-    /// after 3 s by default. A failed release is retried in the background; see ``Redlock/Event/Kind/releaseFailed``.
-    /// The call never throws, even if the lease has expired or was already released. Cancellation does not stop it.
+    /// Releases the lock on all nodes. You can call this function even if the lease has expired or was already
+    /// released.
     ///
-    /// If the lock's minimum hold time has not passed yet, the keys are set to expire at the end of that time. This is
-    /// retried for up to one TTL, until a quorum confirms it.
+    /// The call waits until a quorum has confirmed the release or too many nodes have failed, for at most 3 s by
+    /// default. Cancellation does not stop the call. A failed release is retried in the background; see
+    /// ``Redlock/Event/Kind/releaseFailed``.
+    ///
+    /// If the lock's minimum hold time has not passed yet, the keys are set to expire at the end of that time. The
+    /// client retries for up to one TTL, until a quorum confirms the new expiry.
     ///
     /// - Returns: True if the lock was held until now, and its holder was not told to stop. If false, another client
     ///   may have acquired the lock meanwhile; see ``loss``.

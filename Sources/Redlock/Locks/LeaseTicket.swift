@@ -131,8 +131,8 @@ extension Redlock.Lease {
 
     /// Waits up to a tenth of the TTL for the slower nodes to set or extend the lease's key too.
     ///
-    /// Once a lease is detached, no client sets its key on nodes that lack it. If the process exited while a node was
-    /// still connecting, that node would never get the key, and the lock would not survive the failure of another node.
+    /// No client restores a detached lease's key. If the process exited before a slow node got the key, the lock might
+    /// not survive the failure of another node.
     package func waitForSlowerNodes() async {
         // Use a read as a barrier: each node replies in order, so the read finishes after the lease's commands.
         var read = AdminRequest.read([redlock.configuration.keyPrefixBytes + resource.bytes])
@@ -141,8 +141,8 @@ extension Redlock.Lease {
         _ = await promise.waitCancellably(or: { [] }) { driver.post(.adminRequest(read, promise)) }
     }
 
-    /// Ends the lease in this process without extending it first, and leaves the lock held. Use this only for a lease
-    /// that was just granted or extended.
+    /// Converts the lease into a ticket, like `detach()`, but does not extend the lease first. Use this only for a
+    /// lease that was just granted or extended.
     package func detachWithoutExtension() async throws(RedlockError) -> LeaseTicket {
         let promise = ReplyPromise<Bool>()
         guard await promise.wait({ driver.post(.detach(session, promise)) }) else {
@@ -164,9 +164,9 @@ extension Redlock {
     /// - Parameters:
     ///   - ticket: The ticket that ``Lease/detach()`` returned.
     ///   - autoRenew: Whether the lease is renewed until it is released.
-    /// - Throws: ``RedlockError`` with the code `lost` if the lease has ended, with `unavailable` if too few nodes
-    ///   answered, or with `expired` or `shutDown`; with `invalidArgument` if the ticket has a different key prefix, or
-    ///   needs a larger quorum.
+    /// - Throws: ``RedlockError`` with the code `lost` if the lease has ended, or `unavailable` if too few nodes
+    ///   answered. The code is `invalidArgument` if the ticket's key prefix is not this client's, or if the ticket
+    ///   needs a larger quorum than this client uses. Other possible codes are `expired` and `shutDown`.
     public func adopt(_ ticket: LeaseTicket, autoRenew: Bool = true) async throws(RedlockError) -> Lease {
         let key = try configuration.key(of: ticket.resource)
         try checkOrigin(of: ticket)
@@ -203,11 +203,11 @@ extension Redlock {
 
     /// Releases the lock of a ticket: deletes its key on each node where the key still has the ticket's owner ID.
     ///
-    /// The call never extends the lock, and quarantined nodes count towards the quorum. It uses the ticket's key
-    /// prefix, waits for the replies to at most two commands (see ``Configuration/nodeTimeout``), and is safe to retry.
+    /// The call is safe to retry, and never extends the lock. It uses the ticket's key prefix, and waits for the
+    /// replies to at most two commands (see ``Configuration/nodeTimeout``). Quarantined nodes count towards the quorum.
     ///
-    /// - Returns: False if the lock had expired, or was lost or released before: another client may have acquired the
-    ///   lock meanwhile.
+    /// - Returns: False if the lock was already expired, lost or released. Another client may have acquired the lock
+    ///   meanwhile.
     /// - Throws: ``RedlockError`` with the code `unavailable` if no quorum of the ticket's nodes confirmed that the key
     ///   is gone.
     @discardableResult
@@ -235,7 +235,7 @@ extension Redlock {
         return !origin.isFreed(by: lacking, deleted: 0)
     }
 
-    /// Whether the ticket was created with a different node list, or with different addresses for the same nodes.
+    /// Whether the ticket's node lists differ from this client's. Two addresses of one server count as different nodes.
     package func hasOtherNodes(than ticket: LeaseTicket) -> Bool {
         ticket.origin.lists != TicketOrigin(self).lists
     }

@@ -30,7 +30,7 @@ private enum LockForm: Hashable {
 extension Redlock.LockKind where Held == Redlock.FencedLease {
     /// An exclusive lock whose lease has a ``FencedLease/fencingToken``.
     ///
-    /// The token usually costs no extra round trip. Each node keeps a fencing counter that never expires under the key
+    /// The token usually costs no extra round trip. Each node keeps a permanent fencing counter under the key
     /// `{NAME}:fencing` (without the braces if the name contains `}`). Fenced and unfenced locks on the same resource
     /// exclude each other.
     public static var fenced: Self { Self(form: .exclusive) }
@@ -46,8 +46,8 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// reader must release before it asks for the exclusive lock. A reader has no fencing token.
     public static var shared: Self { Self(form: .shared) }
 
-    /// One permit of a semaphore. There are never more holders than permits, and ``Lease/permit`` is the number of the
-    /// permit. A permit has no fencing token.
+    /// One permit of a semaphore. Each permit has at most one holder, and ``Lease/permit`` identifies the permit. A
+    /// permit has no fencing token.
     ///
     /// Each attempt asks for one specific permit. If ten attempts in a row lose their permit to other clients, the
     /// request treats the semaphore as full.
@@ -58,9 +58,10 @@ extension Redlock.LockKind where Held == Redlock.Lease {
 
     /// An exclusive lock that keeps other clients out for a minimum time, even if it is released earlier.
     ///
-    /// An early release lets the keys expire after the remaining time instead of deleting them. So a job that several
-    /// machines start at about the same time runs once, even if the job takes only a second and one machine's clock is
-    /// minutes behind:
+    /// An early release does not delete the keys. They expire when the minimum time is over.
+    ///
+    /// Use this lock if several hosts start the same job at about the same time. In this example, the job runs once,
+    /// even if it takes only a second and one host starts minutes late:
     ///
     /// ```swift
     /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840)), waitingUpTo: .zero) { _ in
@@ -71,8 +72,8 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// The minimum applies once the caller has the lease, even if its work fails. Choose a minimum that is shorter than
     /// the job's period: if the two are equal, the next run finds the lock still held.
     ///
-    /// If this process dies, the lock expires after its TTL. A node that restarts without its data loses the remaining
-    /// hold.
+    /// If this process dies before the release, the lock expires after its TTL. A node that loses its data also loses
+    /// the hold.
     ///
     /// - Parameter minimum: The minimum hold time, measured from acquisition: zero to 366 days.
     public static func exclusive(holdingAtLeast minimum: Duration) -> Self {

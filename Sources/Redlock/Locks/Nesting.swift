@@ -3,8 +3,8 @@ internal import RedlockPlatform
 
 /// The leases that the current task holds. Used to detect a nested request for the same lock, which would deadlock.
 ///
-/// A body runs in its own task, which also holds the leases of the calling task. Tasks that the body starts inherit the
-/// task-local value, but do not hold the leases: such a task waits for the lock like any other caller.
+/// The body of `withLock` also holds its caller's leases. If the body starts a new task, that task holds none of them,
+/// and waits for the lock like any other caller.
 struct HeldLeases: Sendable {
     @TaskLocal private static var inherited: HeldLeases?
 

@@ -10,9 +10,8 @@ extension Redlock {
     ///
     /// - Returns: The result of `body`; nil if the lease became invalid before `body` could start. In that case `body`
     ///   did not run, and the lease is not released.
-    /// - Throws: The error in `lease.loss` if there is one, and otherwise the error of `body`. During a shutdown,
-    ///   `shutDown` replaces the error of `body`. Every ``RedlockError`` has the outcome of `body` in
-    ///   ``RedlockError/bodyResult``.
+    /// - Throws: `lost` if the lease was lost. Otherwise the error of `body`, which becomes `shutDown` during a
+    ///   shutdown. Every ``RedlockError`` has the outcome of `body` in ``RedlockError/bodyResult``.
     func run<Held, Value>(
         _ body: (Held) async throws -> Value, under lease: Held, kind: LockKind<Held>,
         isolation: isolated (any Actor)?
@@ -39,8 +38,8 @@ extension Redlock {
         let held = HeldLeases.ofThisTask + [lease]
         let executor = preferredExecutor()
         return await withoutActuallyEscaping(body) { body in
-            // Keep a test's manual clock from advancing until `cancelAtLoss` is set up for the new task. The clock
-            // stands still between `resume()` and `suspend()` of a `PacedTask`.
+            // A test's manual clock does not advance while a `PacedTask` is running. Mark this task as running until
+            // `cancelAtLoss` is set up.
             let paced = PacedTask.current
             paced?.resume()
             // The new task runs on the caller's actor, because the closure captures `isolation`.
@@ -67,22 +66,21 @@ extension Redlock {
 }
 
 extension Redlock.Lease {
-    /// Records that the work has started, which activates the minimum hold. If the lease is released before this call,
-    /// the minimum hold does not apply.
+    /// Records that the work has started, which activates the lock's minimum hold time.
     package func beginWork(_ kind: LockKind<some Lease>) {
         guard kind.hasMinimumHold else { return }
         state.withLock { $0.hasMinimumHold = true }
         driver.post(.beginWork(session))
     }
 
-    /// Releases the lock, and throws if the lease was lost. Does not throw `shutDown` if the work finished before the
-    /// lease expired.
+    /// Releases the lock, and throws if the lease was lost. A client shutdown causes an error only if the lease has
+    /// also expired.
     package func releaseAfterWork() async throws(RedlockError) {
         let lapse = await lossOrLapse()
         let hadExpired = isOver
         await sendRelease()
-        // Read `loss` again, because the release may have discovered that the nodes no longer had the key. In that
-        // case, throw `lost` even during a shutdown.
+        // Read `loss` again, because the release may have found the key missing. Such a loss is thrown even during a
+        // shutdown.
         if let loss = loss ?? lapse, loss.code != .shutDown || hadExpired { throw loss }
     }
 
@@ -100,8 +98,8 @@ private func preferredExecutor() -> (any TaskExecutor)? {
     return unsafe withUnsafeCurrentTask { unsafe $0?.unownedTaskExecutor?.asTaskExecutor() }
 }
 
-/// Runs a lock's body with the caller's executor preference. Also clears the ``WaitScope``, so that the body can still
-/// acquire other locks after that scope has ended.
+/// Runs a lock's body with the caller's executor preference, but outside the caller's ``WaitScope``. Otherwise, ending
+/// that scope would interrupt the body's waits for other locks.
 private func withContextOfBody<Value>(
     _ executor: (any TaskExecutor)?, isolation: isolated (any Actor)?, _ body: () async throws -> Value
 ) async throws -> Value {

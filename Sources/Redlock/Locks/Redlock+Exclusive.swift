@@ -8,9 +8,11 @@ extension Redlock {
     /// ```
     ///
     /// If the lock cannot be kept, `body` is cancelled before the lock expires, so `body` must respond to cancellation.
-    /// Stalls, reconnects and quarantines do not count towards `wait`: on Redis by default, acquiring takes at most
-    /// 11 s longer than `wait`. For fencing tokens, readers and semaphores, see
-    /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
+    ///
+    /// Slow nodes, reconnects and quarantines can make the call wait longer than `wait`: up to 11 s longer on Redis
+    /// with the default settings. Overloaded nodes can add another 2 s.
+    ///
+    /// For fencing tokens, readers and semaphores, see ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
     /// - Parameters:
     ///   - resource: The resource to lock, or several: `["a", "b"]` (see ``Resource``).
@@ -36,8 +38,8 @@ extension Redlock {
             resource, .exclusive, ttl: ttl, waitingUpTo: wait, reentrant: reentrant, isolation: isolation, body)
     }
 
-    /// Runs `body` under an exclusive lock if no other client holds it. Does not wait for a holder, and otherwise
-    /// behaves like ``withLock(_:ttl:waitingUpTo:reentrant:isolation:_:)``.
+    /// Runs `body` under an exclusive lock if no other client holds it. Behaves like
+    /// ``withLock(_:ttl:waitingUpTo:reentrant:isolation:_:)``, but does not wait for a holder.
     ///
     /// - Returns: The value that `body` returned; nil if another client holds the lock.
     /// - Throws: The same errors as `withLock`, except `heldByAnother`. If too few nodes are reachable, the call throws

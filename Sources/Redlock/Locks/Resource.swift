@@ -95,8 +95,8 @@ extension Redlock.Resource: ExpressibleByArrayLiteral {
 }
 
 extension Redlock.Resource: CustomStringConvertible {
-    /// The name for display: bytes that are not printable ASCII or UTF-8 are shown as `\xNN`. Several names are
-    /// separated by commas. If a name is a node URL, only its scheme is shown.
+    /// The name for display. Unprintable bytes appear as `\xNN`, and commas separate several names. A name that looks
+    /// like a node URL may contain a password, so only its scheme is shown.
     public var description: String {
         names.map { name in name.nodeScheme.map { "\($0)://…" } ?? name.printable }.joined(separator: ", ")
     }

@@ -27,6 +27,6 @@ extension String: Redlock.ResourceConvertible {
 }
 
 extension Array: Redlock.ResourceConvertible where Element: Redlock.ResourceConvertible {
-    /// The elements, locked together: 1 to 32 different resources.
+    /// A resource that locks all elements together. The array must name 1 to 32 distinct resources.
     public var lockResource: Redlock.Resource { Resource(all: map(\.lockResource)) }
 }

@@ -1,7 +1,7 @@
 internal import RedlockCore
 
-/// The key prefix and the nodes of the client that created a ticket. A client with different settings uses these to
-/// detect the mismatch.
+/// The key prefix and the nodes of the client that created a ticket. The client that receives the ticket compares them
+/// with its own settings.
 struct TicketOrigin: Hashable, Sendable {
     let keyPrefix: [UInt8]
     /// The node lists: one list, or two while nodes are being replaced. Each node is represented by a hash of its
@@ -16,9 +16,9 @@ struct TicketOrigin: Hashable, Sendable {
     /// Whether the ticket's key is gone from a quorum of the ticket's nodes.
     ///
     /// - Parameters:
-    ///   - databases: The nodes that confirmed that they do not have the key.
-    ///   - deleted: The number of these nodes that had the key and deleted it. Such a node must be one of the ticket's
-    ///     nodes, even if this client uses a different address for it.
+    ///   - databases: The nodes that confirmed that the key is now gone.
+    ///   - deleted: The number of these nodes that deleted the key. They had the key, so they are among the ticket's
+    ///     nodes, even if this client knows them by other addresses.
     func isFreed(by databases: [String], deleted: Int) -> Bool {
         let confirmed = databases.map(Self.digest)
         return deleted >= Rules.quorum(of: Set(lists.joined()).count)

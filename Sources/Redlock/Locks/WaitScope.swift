@@ -1,9 +1,9 @@
 internal import RedlockPlatform
 
 extension Redlock {
-    /// Runs `operation`, and cancels its waits for locks when `signal` returns. Bodies that are already running can
-    /// finish, and can still acquire the locks they need. Use this for a graceful shutdown, where task cancellation
-    /// would also interrupt the work:
+    /// Runs `operation`, and makes it stop waiting for locks when `signal` returns. A body that already holds its lock
+    /// can finish, and can acquire more locks. Use this for a graceful shutdown, where task cancellation would also
+    /// interrupt the work:
     ///
     /// ```swift
     /// try await redlock.withWaitsEnding(when: gracefulShutdown) {
@@ -11,8 +11,8 @@ extension Redlock {
     /// }
     /// ```
     ///
-    /// After the signal, every call in `operation` that asks for a lock throws `CancellationError`, and this function
-    /// then returns. The body of a leader is cancelled, because it does not finish by itself.
+    /// After the signal, lock requests outside such a body throw `CancellationError`. This function catches that error
+    /// and returns. A leader's body is cancelled, because it never finishes by itself.
     ///
     /// - Parameters:
     ///   - signal: A function that returns or throws when the waits should end. It is cancelled if `operation` ends

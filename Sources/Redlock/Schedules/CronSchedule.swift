@@ -36,9 +36,9 @@ package struct CronSchedule: Hashable, Sendable {
         months = try Field(
             words[3], name: "month", limits: 1...12, names: "jan feb mar apr may jun jul aug sep oct nov dec")
         weekdays = try Field(words[4], name: "weekday", limits: 0...7, names: "sun mon tue wed thu fri sat")
-        // Reject an expression that crontab(5) and Kubernetes interpret differently. Normally a date is due if its day
-        // or its weekday matches. If one of these fields includes a plain `*`, the day and the weekday must both match.
-        // crontab applies that rule to any field that begins with `*`, such as `*/2`, but Kubernetes does not.
+        // Reject an expression that crontab(5) and Kubernetes interpret differently. For example, take the day `*/2`
+        // and the weekday `MON`. crontab requires both fields to match, because one begins with `*`. Kubernetes
+        // requires only one to match, because neither is a plain `*`.
         guard (days.isStar || weekdays.isStar) == (days.isUnrestricted || weekdays.isUnrestricted) else {
             throw RedlockError(
                 .invalidArgument,
@@ -48,7 +48,7 @@ package struct CronSchedule: Hashable, Sendable {
         }
     }
 
-    /// Returns the last and the next due time relative to `now`, in milliseconds since 1970. Returns nil if the job is
+    /// Returns the most recent and the next due time as of `now`, in milliseconds since 1970. Returns nil if the job is
     /// never due, as on 30 February.
     package func times(at now: Int64, in zone: Zone) -> DueTimes? {
         let minute = now / 60_000

@@ -34,8 +34,8 @@ extension Redlock {
 
         /// Returns the run that is due now. A process that starts late gets the run that it missed.
         ///
-        /// A run is treated as due 10 s early, or a tenth of the period if that is less, because this machine's clock
-        /// may be behind the clock of the scheduler that starts the job.
+        /// This machine's clock may be behind the clock of the scheduler that starts the job. So a run counts as due
+        /// slightly early. The margin is a tenth of the period, but at most 10 s.
         ///
         /// - Parameter client: The client whose clock to use, so that a test can set the time. Default: the machine's
         ///   clock.

@@ -32,8 +32,7 @@ package struct TimeZoneRules: Sendable {
         name = zone.isEmpty ? "UTC" : String(zone)
         let folder = environmentVariable("TZDIR") ?? "/usr/share/zoneinfo"
         if ["UTC", "Etc/UTC"].contains(name) || load(name.hasPrefix("/") ? name : "\(folder)/\(name)") { return }
-        // Reject an argument such as `UTC+2`. In POSIX it means two hours west of Greenwich, but a user who passes
-        // it means east.
+        // Reject an argument such as `UTC+2`. POSIX reads it as two hours behind UTC, but users expect two hours ahead.
         let isMisleading = given != nil && ["UTC", "GMT"].contains(zone.prefix(3))
         rule = isMisleading ? nil : TimeZoneRule(zone)
         guard rule != nil else {

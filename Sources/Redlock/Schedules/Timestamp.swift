@@ -14,7 +14,7 @@ extension Redlock {
 
         package static var now: Timestamp { Timestamp(millisecondsSince1970: WallClock.microseconds / 1_000) }
 
-        /// The time in UTC, such as `2026-12-01T03:00Z`. Whole seconds are included only if they are not zero.
+        /// The time in UTC, such as `2026-12-01T03:00:02Z`. The seconds are omitted if they are zero.
         public var description: String { ScheduledRun.name(at: millisecondsSince1970) }
 
         /// Whether the first time is earlier than the second.

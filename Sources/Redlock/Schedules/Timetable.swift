@@ -14,7 +14,7 @@ package enum Timetable: Sendable {
 
     /// Creates a timetable that is due at each multiple of `period` since 1970, plus `offset`.
     ///
-    /// - Throws: ``RedlockError`` with the code `invalidArgument`, like all throwing functions of this type.
+    /// - Throws: ``RedlockError`` with the code `invalidArgument`.
     init(every period: Duration, offset: Duration) throws(RedlockError) {
         guard Self.periods.contains(period) else {
             throw RedlockError(.invalidArgument, "the period is \(period); it must be from 1 second to 366 days")
@@ -67,9 +67,9 @@ package enum Timetable: Sendable {
     /// Returns the latest run that is due at or before `now`.
     func run(at now: Int64) throws(RedlockError) -> ScheduledRun { ScheduledRun(try times(at: now)) }
 
-    /// Returns the run that this process should perform if an external scheduler, such as cron, started it at `now`.
-    /// Usually that is the latest due run. Shortly before a due time, the function returns the upcoming run instead,
-    /// because the scheduler's clock may be slightly ahead.
+    /// Returns the run for a process that an external scheduler, such as cron, started at `now`. Usually that is the
+    /// run that last became due. If the next run is almost due, it is returned instead, because the scheduler's clock
+    /// may be slightly ahead.
     package func run(startedAt now: Int64) throws(RedlockError) -> ScheduledRun {
         let times = try times(at: now)
         return times.startsEarly(at: now) ? try run(at: times.next) : ScheduledRun(times)

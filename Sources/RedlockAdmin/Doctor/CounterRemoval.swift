@@ -9,15 +9,15 @@ package import RedlockRedis
 package struct CounterRemoval: Sendable {
     /// The approximate number of keys in one step. A step of this size keeps the node busy for at most 1 to 2 ms.
     package static let keysPerStep = 500
-    /// The timeout for one step.
+    /// The timeout for one step (one page of keys).
     package static let stepTimeout = Nanoseconds.seconds(10)
 
     /// Counters up to this value are deleted. Counters are timestamps, in microseconds since 1970.
     package var cutoff: Int64
-    /// The minimum age of a counter that is deleted, by the node's own clock. The node limits ``cutoff`` to its current
-    /// time minus this age.
+    /// The age that a counter must reach before it can be deleted. The node limits ``cutoff`` to its own current time
+    /// minus this age.
     package var age: Nanoseconds
-    /// The key prefix and hash tag (if any) of each partition. Only counters of locks with this prefix are deleted.
+    /// The key prefixes whose counters are deleted, each with its hash tag, if any.
     package var keySpaces = [KeySpace()]
     /// Whether this is a dry run, which counts the counters but changes nothing.
     package var isDry = false
@@ -36,12 +36,12 @@ package struct CounterRemoval: Sendable {
         package var lowWaterMark: Int64 = 0
         package var counters: Int64 = 0
         package var deleted: Int64 = 0
-        /// The number of counters that are too large to be a timestamp. They are kept.
+        /// The number of counters that are kept because their values are implausibly large.
         package var implausible: Int64 = 0
         /// The number of keys that have the suffix of a fencing counter, but hold no number or cannot be read by the
         /// user. These keys are kept.
         package var others: Int64 = 0
-        /// The number of counters that start with the key prefix, but are kept because they have a different hash tag.
+        /// The number of counters that are kept because their keys have a hash tag that the prefix lacks.
         package var otherTags: Int64 = 0
         /// The reason why the removal stopped early; nil if all keys were checked.
         package var failure: String?
@@ -88,8 +88,8 @@ package struct CounterRemoval: Sendable {
 
     /// Whether `key` is a fencing counter (see ``Command/counterKey(of:)``) under the key prefix of `keys`.
     ///
-    /// Returns false if the lock's key has a hash tag but the prefix has none. Such a lock may belong to a client that
-    /// uses a different low-water mark.
+    /// Returns false if the lock's key has a hash tag but the prefix has none. Deleting that counter is unsafe, because
+    /// the tag's own low-water mark is not raised.
     private static func isCounter(_ key: [UInt8], of keys: KeySpace) -> Bool {
         let closingBrace = key.firstIndex(of: UInt8(ascii: "}"))
         let isInBraces =
@@ -102,9 +102,9 @@ package struct CounterRemoval: Sendable {
         _ page: [[UInt8]], of keys: KeySpace, connection: inout BlockingConnection, report: inout Report
     ) throws(ProbeFailure) {
         var cutoff = cutoff
-        // A key prefix with a hash tag has its own low-water mark; prefixes without a tag share a common mark. On a
-        // single server, clients of both kinds can lock the same keys. So both marks must be raised before a counter is
-        // deleted. Raise the common mark here.
+        // On a single server, one key can be locked by clients with and without a hash tag in their key prefix. They
+        // use different low-water marks, so both marks must be raised before a counter is deleted. Raise the mark for
+        // prefixes without a tag (`common`) here.
         if case let common = KeySpace().lowWaterMark, !keys.isOnCluster, keys.lowWaterMark != common {
             try runScript(on: [common], cutoff: cutoff, connection: &connection, report: &report)
             guard report.failure == nil else { return }

@@ -21,7 +21,7 @@ package struct Diagnosis: Sendable {
 
     /// Derives the findings from the nodes' reports, and determines which nodes can vote.
     ///
-    /// - Parameter lists: See ``Quorum/init(nodes:lists:)``.
+    /// - Parameter lists: The old and the new node list while nodes are being replaced. Empty at other times.
     package init(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet] = []) {
         self.reports = reports
         let all = NodeSet(first: reports.count)
@@ -29,8 +29,7 @@ package struct Diagnosis: Sendable {
         needed = Quorum(nodes: reports.count, lists: self.lists)
         findings = reports.flatMap { NodeFindings.all($0, expected: expected) }
         if let own = SetFindings.ownClock(reports, majority: Rules.quorum(of: reports.count)) {
-            // Most nodes show the same offset, so this machine's clock is the wrong one. Drop the per-node clock
-            // warnings.
+            // A majority of the nodes show the same clock offset, so blame the local clock instead of theirs.
             findings.removeAll { $0.code == .clockOff }
             findings.append(own)
         }
@@ -74,9 +73,9 @@ package struct Diagnosis: Sendable {
     package func votes(_ node: String) -> Bool { voters.contains(node) }
     package var voting: Int { voters.count }
 
-    /// The number of node failures that the set tolerates when all nodes are healthy.
+    /// The number of nodes that can fail without a loss of quorum, assuming that all nodes start out healthy.
     package var tolerates: Int { needed.spare(among: NodeSet(first: reports.count)) }
-    /// The number of further node failures that the set tolerates in its current state.
+    /// The number of currently voting nodes that can fail without a loss of quorum.
     package var toleratesMore: Int { needed.spare(among: votingNodes) }
 
     /// A one-line summary: the number of nodes, the quorum, and the number of failures tolerated.

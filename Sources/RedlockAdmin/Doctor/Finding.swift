@@ -5,7 +5,7 @@ package struct Finding: Hashable, Sendable {
     package enum Severity: String, Hashable, Sendable, CaseIterable {
         /// Locking is impaired now: a node's vote is missing, or may be wrong.
         case problem
-        /// A problem may follow, or some locks or features are already impaired.
+        /// Locking is at risk, or some locks or features are already impaired.
         case warning
         /// The check was not possible, because the node hides information that locking depends on.
         case unknown
@@ -46,7 +46,7 @@ package struct Finding: Hashable, Sendable {
 
     package var severity: Severity
     package var code: Code
-    /// The nodes that the finding is about; empty if it is about the set.
+    /// The nodes that the finding is about; empty if it is about the node list as a whole.
     package var nodes: [String]
     /// The observation, as a clause such as "the server is a replica".
     package var seen: String

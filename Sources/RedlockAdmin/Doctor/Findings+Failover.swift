@@ -43,8 +43,8 @@ extension NodeFindings {
                 risk: "A lock with the default TTL of 30 s survives a failover of about 20 s.",
                 change: "If a failover takes longer, raise the TTL to 1.5 times the failover time.")
         }
-        // A cluster needs 1.5 times its node timeout to detect a crash. It pings a member after half the timeout, and
-        // then waits a full timeout for the reply. The election takes a few more seconds.
+        // A cluster needs 1.5 times `cluster-node-timeout` to detect a crash. It pings a member after half the timeout,
+        // and then waits a full timeout for the reply. The election takes a few more seconds.
         let duration = topology.shards == nil ? detection + .seconds(5) : detection + detection / 2 + .seconds(3)
         let ttl = shortestTTL(surviving: duration)
         let seen = "a failover after a crash takes about \(duration.secondsText) (`\(setting)` is \(detection.text))"
@@ -62,11 +62,10 @@ extension NodeFindings {
                 + "Or lower `\(setting)`; for the default TTL, set it to 10000 (10 s).")
     }
 
-    /// Returns the shortest TTL with which a lease survives the outage.
+    /// Returns the shortest TTL with which a lease survives an outage of this length.
     ///
-    /// The lease must last 7 s longer than the outage: its last renewal may be 5 s before the outage, and the reconnect
-    /// may take 2 s. Only 89 % of the TTL is usable: the holder is told to stop 10 % early, and 1 % is set aside for
-    /// clock drift.
+    /// The lease must cover up to 5 s since its last renewal, then the outage, and then 2 s to reconnect. Only 89 % of
+    /// the TTL is usable: the holder is told to stop 10 % early, and 1 % is set aside for clock drift.
     private static func shortestTTL(surviving outage: Nanoseconds) -> Nanoseconds {
         (outage + .seconds(7)) / 89 * 100
     }

@@ -2,7 +2,7 @@ import RedlockCore
 import RedlockIO
 
 extension NodeFindings {
-    /// Reports a server that can lose writes in a crash. A job may then run again; with the quarantine off, a lock may
+    /// Reports a server that can lose writes in a crash. A job may then run again. If the quarantine is off, a lock may
     /// also get two holders.
     package static func persistence(_ server: ServerReport, expected: Expectations) -> [Finding] {
         guard server.mode != .sentinel, !server.persistence.isDurable, server.notReady == nil else {
@@ -31,8 +31,8 @@ extension NodeFindings {
         ]
     }
 
-    /// Reports a node that a newly connected client would quarantine because it may have lost data. Also reports if
-    /// clients cannot read the server info that they need to detect data loss.
+    /// Reports a node that a newly connected client would quarantine because it may have lost data. Also reports a node
+    /// that withholds the server info that clients need to detect data loss.
     package static func quarantine(_ server: ServerReport, expected: Expectations) -> [Finding] {
         // Skip replicas and Sentinels: they cannot be nodes at all, and another finding reports that.
         guard expected.policy.quarantines, server.isReplica != true, server.mode != .sentinel else {
@@ -49,9 +49,8 @@ extension NodeFindings {
         var findings: [Finding] = []
         if let quarantine = server.quarantine, quarantine.reason != .recovering {
             let left = server.quarantineLeft.secondsText
-            // The usual advice is to take any lock, which starts the quarantine. Omit it for a new server: the operator
-            // may be about to move a node's address to this server, which is safe only if the server has never granted
-            // a lock.
+            // The advice below, to take a lock, must not be given for a new server. The operator may plan to point a
+            // node's address at this server, which is safe only if the server has never granted a lock.
             let isNew = quarantine.reason == .dataLoss(.firstUse)
             findings.append(
                 Finding(

@@ -50,7 +50,7 @@ extension NodeFindings {
                 "The server shards its keys. Give all clients a key prefix with a hash tag: --key-prefix '{app}:'"
             return [finding(.warning, change: cure)]
         }
-        // NOPERM is only a note, because an ACL may exclude the fencing keys on purpose.
+        // Report NOPERM with a low severity, because an ACL may exclude the fencing keys on purpose.
         let cure = "If you use these, grant access to the keys `~{PREFIX*` and `~*\(Command.lowWaterMarkKey)`."
         return error.hasPrefix("NOPERM") ? [finding(.note, change: cure)] : []
     }

@@ -23,7 +23,7 @@ struct KeyScan {
         ["SCAN", cursor ?? "0", "MATCH"].words + [pattern] + ["COUNT", String(keysPerStep)].words
     }
 
-    /// Parses the reply to ``question``, advances the cursor, and returns the keys.
+    /// Parses a `SCAN` reply, advances the cursor, and returns the keys.
     mutating func read(_ reply: Reply) -> Result<[[UInt8]], Failure> {
         cursor = nil
         guard case .list(let parts) = reply, parts.count == 2, case .text(let next) = parts[0],

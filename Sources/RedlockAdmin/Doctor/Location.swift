@@ -10,10 +10,10 @@ package struct Location: Sendable {
     /// The primary, and the Sentinel or cluster member that named it; nil if the node is a single server.
     package let servers: Servers?
 
-    /// Finds the server of each partition, as a client does. Only a cluster has more than one location. Blocks the
-    /// calling thread.
+    /// Finds the servers that store a node's keys, blocking the calling thread. A cluster has one location for each
+    /// partition. Any other node has a single location.
     ///
-    /// - Parameter deadline: A time on ``BootClock``.
+    /// - Parameter deadline: A time in nanoseconds of ``BootClock``.
     /// - Returns: At least one location, and the indices of the partitions whose server was not found.
     static func all(of node: NodeAddress, keySpaces: [KeySpace], until deadline: Int64) throws(ProbeFailure)
         -> (found: [Location], missing: [Int])
@@ -90,7 +90,7 @@ package struct TopologyReport: Sendable {
             questions = [["SENTINEL", "MASTER", name], ["SENTINEL", "CKQUORUM", name]]
         }
         guard var connection = try? Probe.connect(servers.informant, until: deadline, expecting: .keys) else { return }
-        // Ignore an authentication error, because a Sentinel may need no password.
+        // A Sentinel that needs no password may reject `AUTH`, so ignore the error.
         try? Probe.signIn(servers.informant, connection: &connection)
         guard let replies = try? Probe.ask(questions.map(\.words), connection: &connection),
             case .list(let words) = replies[0]

@@ -63,8 +63,8 @@ package struct NodeAnswers: Sendable {
     package var plainPort: Reply?
     /// Whether the URL has a password.
     package var hasPassword: Bool
-    /// The reply that an unauthenticated client gets. If PING fails, this is PING's error; otherwise it is the reply to
-    /// a DEL of a nonexistent key. Nil if the URL has no password, or if no reply was received.
+    /// The reply that an unauthenticated client gets: the error if PING fails, or else the reply to DEL of a
+    /// nonexistent key. Nil if the URL has no password, or if no reply was received.
     package var stranger: Reply?
 
     package init(

@@ -62,14 +62,13 @@ package struct ServerReport: Sendable {
     package struct LoopUse: Hashable, Sendable {
         /// The fraction of time for which the event loop was busy.
         package var share: Double
-        /// Whether ``share`` covers only the last one or two seconds. Otherwise ``share`` is the average since startup,
-        /// computed from the CPU time of the loop's thread.
+        /// Whether ``share`` covers only the last one or two seconds, rather than the server's whole uptime.
         package var isRecent: Bool
     }
 
     package enum Access: Hashable, Sendable {
         case withPassword
-        /// Any client can acquire and delete locks without a password, although the URL has one.
+        /// The URL has a password, but the server also lets clients without a password acquire and delete locks.
         case withoutPassword
         /// Any client can acquire and delete locks, and the URL has no password.
         case noPassword
@@ -115,13 +114,12 @@ package struct ServerReport: Sendable {
     package var replicas: Int64?
     /// Whether the server may have replicas that this user cannot see.
     package var hidesReplicas = false
-    /// The distinct primaries that the node's host names lead to, with one address for each. Empty if the host names
-    /// resolve to a single address.
+    /// One address for each primary server behind the node's host names. Empty if DNS returns only one address.
     package var primaries: [String] = []
     /// Whether the server rejects writes while it has too few replicas (`min-replicas-to-write`).
     package var needsReplicas = false
-    /// The server's identity. Two nodes have the same ID if they are one server, or members of one cluster that share
-    /// their keys.
+    /// The server's identity. Two nodes have the same ID if they are the same server, or use the same keys in one
+    /// cluster.
     package var runID: String?
     /// Warnings that a SQL or etcd node reports about itself.
     package var remarks: [ServerInfo.Remark] = []
@@ -135,22 +133,23 @@ package struct ServerReport: Sendable {
     package var clock: ClockOffset?
     /// The result of each permission test, in the order of ``Permission/all``.
     package var permissions: [PermissionVerdict] = []
-    /// The error that the server returned for a Lua script with the keys of a fenced lock; nil if the script ran.
+    /// The error from a test script that uses the keys of a fenced lock; nil if the script succeeded.
     package var fencingError: String?
-    /// Whether the node requires a password to acquire and delete locks; nil if unknown.
+    /// Whether clients need a password to acquire and delete locks on this node; nil if unknown.
     package var access: Access?
     /// The error with which the server rejected a test `SET`, unless the cause was a missing permission.
     package var refusal: String?
-    /// The period in which a newly connected client would distrust this node for jobs, after a possible data loss.
-    /// First comes the quarantine, in which the node grants nothing. Then comes the recovery period, in which its grant
-    /// counts only if all nodes grant. Nil once both have ended.
+    /// The node's current quarantine or recovery period, as a new client would apply it to jobs; nil if both are over.
+    ///
+    /// After a data loss, the node first grants nothing (quarantine). Then its grant counts only if all nodes grant the
+    /// lock (recovery).
     package var quarantine: Quarantine?
-    /// The permission that the user lacks for detecting server restarts; nil if nothing is missing. Clients that have
-    /// the quarantine enabled refuse to use the node until the permission is granted.
+    /// A missing permission that clients need to detect server restarts, if any. Without it, clients refuse to use the
+    /// node, unless their quarantine is off.
     package var missingPermission: String?
-    /// Whether the server has a valid ``DataLossMarker``, the key in which clients record its last data loss. If not, a
-    /// quarantine begins when the first client connects. A marker becomes invalid when the server may have lost writes
-    /// (see ``ServerInfo/incarnation``).
+    /// Whether the server has a valid ``DataLossMarker``, the key in which clients record the server's last data loss.
+    /// If not, a quarantine begins when the first client connects. A marker becomes invalid when the server may have
+    /// lost writes (see ``ServerInfo/incarnation``).
     package var hasMarker = false
     /// The remaining time of the quarantine.
     package var quarantineLeft = Nanoseconds.zero

@@ -115,7 +115,7 @@ package enum PermissionVerdict: Hashable, Sendable {
     /// The user may run the command, but not on this key or channel.
     case otherNames(String)
 
-    /// Phrases in the errors with which servers, proxies and managed services reject an unsupported command.
+    /// Phrases that identify an "unsupported command" error from a server, a proxy or a managed service.
     private static let refusals = [
         "err unknown", "unsupported", "not supported", "not available", "is not allowed", "is disabled",
     ]

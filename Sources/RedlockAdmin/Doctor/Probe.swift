@@ -13,8 +13,8 @@ enum Probe {
     /// The timeout for detecting whether a server uses TLS, in nanoseconds.
     private static let detectionLimit: Int64 = 1_000_000_000
 
-    /// Queries the primary of a Redis node. If the node has several partitions, all are queried but only one report is
-    /// returned: the first that shows a quarantine, or else the first partition's.
+    /// Queries the primary of a Redis node, or of each of the node's partitions. Returns the first report that shows a
+    /// quarantine. If no report does, returns the first report.
     static func ask(
         node: NodeAddress, key: [UInt8], keySpaces: [KeySpace], policy: Policy,
         until deadline: Int64

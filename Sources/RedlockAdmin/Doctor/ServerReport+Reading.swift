@@ -82,8 +82,8 @@ extension ServerReport {
         switch answers.stranger {
         case nil: return nil
         case .error(let text)?:
-            // If the server rejected the whole connection, the result is unknown. Otherwise, only NOAUTH and permission
-            // errors show that a password is needed. Other errors occur only after the permission check has passed.
+            // If the server rejected the connection itself, the test is inconclusive. An error such as OOM shows that
+            // no password is needed, because the server checks the password first.
             if Reply.error(text).turnsAway { return nil }
             let isLetIn = !text.hasPrefix("NOAUTH") && PermissionVerdict(.error(text)) == .granted
             return isLetIn ? .withoutPassword : .withPassword

@@ -43,9 +43,8 @@ enum SetFindings {
         ]
     }
 
-    /// Reports nodes whose vote does not count for new jobs, because they may have lost data recently. Until such a
-    /// node has recovered, its grant counts only if all nodes grant. Call this only when another node cannot vote, so
-    /// that a unanimous grant is impossible.
+    /// Warns that nodes with a recent data loss cannot vote for new jobs. Call this only if another node cannot vote,
+    /// because a job can still start if all nodes grant.
     static func recovering(_ reports: [NodeReport], expected: Expectations) -> [Finding] {
         reports.filter { $0.server?.quarantine != nil }.map { report in
             Finding(
@@ -57,8 +56,7 @@ enum SetFindings {
         }
     }
 
-    /// Warns if the TTL is above the default and the quarantine for jobs is too short for that TTL. This happens if the
-    /// quarantine has a fixed length or has reached its maximum.
+    /// Warns if the job quarantine is too short for the TTL. Only TTLs above the default are checked.
     static func shortQuarantine(_ expected: Expectations) -> [Finding] {
         let quarantine = expected.policy.times.length(after: .lostData, for: .job.outlasting(expected.ttl))
         let needed = QuarantineTimes.needed(toOutlast: expected.ttl)
@@ -75,10 +73,9 @@ enum SetFindings {
         ]
     }
 
-    /// Reports that too few nodes can vote for a quorum, or that one more node failure would leave too few.
+    /// Reports that the voting nodes do not make a quorum, or that one more node failure would break the quorum.
     ///
-    /// - Parameter list: Text that names the node list after the word "nodes", such as " of the old list"; empty if
-    ///   there is only one list.
+    /// - Parameter list: A phrase for the message, such as " of the old list"; empty if there is only one node list.
     static func quorum(nodes: Int, voting: Int, quorum: Int, of list: String = "") -> [Finding] {
         if voting < quorum {
             return [

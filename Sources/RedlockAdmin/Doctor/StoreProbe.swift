@@ -50,8 +50,8 @@ extension Probe {
         return answers
     }
 
-    /// Resolves all host names of a node, and queries every address. Returns one address for each distinct server that
-    /// accepts writes, or an empty array if there is only one address.
+    /// Finds out which of a node's servers accept writes, and returns one address for each. Skips the check and returns
+    /// an empty array if the node's hosts resolve to only one address.
     static func primaries(of address: NodeAddress, by makeTransport: TransportMaker, until deadline: Int64) -> [String]
     {
         let servers = address.members.flatMap { member -> [NodeAddress] in

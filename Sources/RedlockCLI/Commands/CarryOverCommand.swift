@@ -6,7 +6,7 @@ import RedlockIO
 import RedlockJobs
 
 /// `redlock admin carry-over`: copies long-lived keys from the old node list to the new one. These keys are job
-/// records, minimum holds (`--at-least`), and locks whose remaining TTL is longer than a node's recovery time.
+/// records, minimum holds (`--at-least`), and locks that would outlast a node's recovery period after a data loss.
 enum CarryOverCommand {
     static let subcommand = Subcommand(
         "carry-over", operands: "[RESOURCE...]", summary: "copies job records and minimum holds to new nodes",

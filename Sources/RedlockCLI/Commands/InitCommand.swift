@@ -59,11 +59,11 @@ enum InitCommand {
         return true
     }
 
-    /// Marks each node as new, so that it grants locks at once. Without this marker, clients assume that an empty node
-    /// may have lost its data, and wait for a quarantine.
+    /// Stores a "declared empty" marker on each node, so that the node grants locks at once. Without this marker,
+    /// clients quarantine an empty node, because it may have lost its data.
     ///
-    /// This is safe only for new nodes, so nothing is written if any node is unreachable or already has a marker. If
-    /// one node has been used, the others may be empty only because they have lost their locks.
+    /// This is safe only if all nodes are new. If one node has been used, the others may be empty because they have
+    /// lost their locks. So nothing is written if any node is unreachable or already has a marker.
     private static func declareEmpty(_ addresses: [NodeAddress], keySpaces: [KeySpace]) -> Bool {
         let nodes = addresses.compactMap { address in
             address.reportingFailure {
@@ -71,9 +71,8 @@ enum InitCommand {
             }
         }
         let isComplete = nodes.count == addresses.count
-        // Check whether the nodes are already initialized: each must have the "declared empty" marker that `init`
-        // writes. On a SQL node, a marker written by a client counts too, because database migrations may run `init`
-        // again while the node is in use.
+        // `init` marks each node as "declared empty". A SQL node counts as initialized with any other data-loss marker
+        // too, because a database migration may rerun `init` on a node that is in use.
         let arePrepared = nodes.allSatisfy { address, editors in
             editors.allSatisfy {
                 address.hasTable ? $0.serverInfo.marker != nil : $0.serverInfo.ownMarker?.cause == .declaredEmpty

@@ -4,7 +4,7 @@ import RedlockCommandSupport
 import RedlockCore
 import RedlockJobs
 
-/// `redlock list`: finds the locks that are held, and the jobs that are not running.
+/// `redlock list`: lists the held locks, and the last outcome of each job.
 enum ListCommand {
     static let subcommand = Subcommand(
         "list", operands: "[PREFIX]", summary: "lists held locks, and the last outcome of each job",
@@ -98,8 +98,7 @@ enum ListCommand {
 }
 
 extension LockStatus {
-    /// Whether the lock's state could not be determined. False if the cause is a value that is too long, because such a
-    /// key is not a lock at all.
+    /// Whether the key may be a lock, but its state is unclear. A key with an oversized value is not a lock.
     fileprivate var isUnreadable: Bool {
         state == .unclear && !nodes.contains(where: \.isValueTooLong)
     }

@@ -56,8 +56,8 @@ enum StatusCommand {
         var jobs: [Resource: JobStatus?] = [:]
         /// Messages about nodes that could not be searched and results that could not be shown.
         var remarks: [String] = []
-        /// Whether the result is conclusive. False if too few nodes were searched, or if the list is truncated and
-        /// shows no held lock.
+        /// Whether the result is conclusive. False if too few nodes were searched, or if truncating the list may have
+        /// hidden the only held locks.
         var isCertain = true
 
         var text: String {
@@ -68,8 +68,7 @@ enum StatusCommand {
             return (statuses.compactMap(runs) + [statuses.text]).joined(separator: "\n\n")
         }
 
-        /// Describes the runs of the resource's job; nil if there is no job record. If the user asked about just one
-        /// resource and its lock is free, a missing record is reported as "no job record" instead.
+        /// Describes the runs of the resource's job; nil if there is nothing to report.
         private func runs(of status: LockStatus) -> String? {
             guard let job = jobs[status.resource], job != nil || status.state == .free && statuses.count == 1 else {
                 return nil

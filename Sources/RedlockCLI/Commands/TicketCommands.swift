@@ -112,9 +112,8 @@ enum TicketCommands {
             throw UsageError("invalid ticket; expected the output of `redlock acquire`")
         }
         var configuration = try ClientOptions.configuration(arguments)
-        // Give slow connections more time. An attempt must finish within the shortest quarantine (the wait after a node
-        // loses data), so raise that setting. This does not delay `extend` or `release`, because a quarantine blocks
-        // only new locks.
+        // Give slow connections more time: an attempt's time limit is derived from the shortest quarantine. A longer
+        // quarantine does not delay `extend` or `release`, because it blocks only new locks.
         configuration.automaticQuarantine.shortest = configuration.automaticQuarantine.job
         if !arguments.has("connect-timeout") { configuration.connectTimeout = connectTimeout }
         let prefix = ticket.keyPrefix

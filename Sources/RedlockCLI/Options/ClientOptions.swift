@@ -32,8 +32,8 @@ enum ClientOptions {
         return configuration
     }
 
-    /// Returns the maximum time to wait for a lock. The default is 5 s more than `ttl` or the default TTL, whichever is
-    /// longer. That gives the lock of a crashed holder time to expire.
+    /// Returns the maximum time to wait for a lock. The default is max(`ttl`, default TTL) + 5 s, so that the lock of a
+    /// crashed holder has time to expire.
     static func wait(_ arguments: Arguments, ttl: Duration) throws(UsageError) -> Duration {
         guard !arguments.has("nonblock") || !arguments.has("wait") else {
             throw UsageError("--nonblock cannot be combined with --wait; --nonblock is the same as --wait 0s")

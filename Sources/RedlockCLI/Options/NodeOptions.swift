@@ -71,15 +71,15 @@ enum NodeOptions {
     private static func given(_ arguments: Arguments) throws(UsageError) -> Redlock.NodeList {
         let given = arguments.values("node")
         if arguments.source(of: "node") == variable { return try split(given[0]) }
-        // The error message omits the list, because the URLs may contain passwords.
+        // The error message does not quote the URLs, because they may contain passwords.
         guard !given.contains(where: isList) else {
             throw UsageError("--node takes one URL: repeat it for each node, or set REDLOCK_NODES to the whole list")
         }
         return Redlock.NodeList(given)
     }
 
-    /// Whether the text is a list of URLs rather than a single URL. A line break always indicates a list. A comma does
-    /// not, because a single URL can contain commas in its password, its path, or its list of cluster members.
+    /// Whether the text is a list of URLs rather than a single URL. A comma is no proof of a list: one URL can have
+    /// commas in its password, in its path, or between its hosts.
     private static func isList(_ text: String) -> Bool {
         // Split bytes, not characters, because Swift treats CR LF as a single `Character`.
         if text.utf8.split(whereSeparator: { [0x09, 0x0a, 0x0d].contains($0) }).count > 1 { return true }

@@ -7,9 +7,9 @@ import RedlockRedis
 // The JSON output of `redlock doctor`. Values that a node does not report are omitted.
 
 extension Diagnosis {
-    /// The name of the JSON format. Increment `schemaVersion` if the meaning of a field changes, but not when a field
-    /// is added.
+    /// The name of the JSON format.
     private static let schema = "redlock-doctor"
+    /// The version of the JSON format. Increment it if the meaning of a field changes, but not if a field is added.
     private static let schemaVersion = 1
 
     var json: String {

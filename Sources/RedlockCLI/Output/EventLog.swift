@@ -88,8 +88,7 @@ struct EventLog: Sendable {
         }
     }
 
-    /// Prints an event in the quiet format, which shows only warnings, such as problems that may stop the command
-    /// early.
+    /// Prints an event only if it deserves a warning. The quiet format uses this method.
     private func logWarning(_ event: Redlock.Event) {
         if let line = renewals.withLock({ $0.line(after: event, at: .now) }) { Console.complain("redlock: \(line)") }
         let reason = event.reason ?? ""
@@ -102,8 +101,8 @@ struct EventLog: Sendable {
             // These events mean that the deployment is misconfigured, and less safe than it seems.
             if let node = event.node { Console.complain("redlock: \(node): \(reason)") }
         case .runFailed:
-            // Skip a failure that was already printed. This event can arrive twice: if the nodes could not store the
-            // failure, the lock's next holder reports it again, and that holder may be this process.
+            // Print each failure only once. If the nodes could not store a failure, the lock's next holder reports that
+            // failure again. The next holder may be this same process.
             guard lastFailure.withLock({ exchange(&$0, with: event.lease) }) != event.lease else { return }
             let end = event.code == .attemptsExhausted ? "; no attempts left" : ""
             Console.complain(
@@ -150,7 +149,7 @@ extension EventLog {
     /// Schedules the message that explains a long wait for the lock. Must be called before any request is sent to the
     /// nodes.
     ///
-    /// - Parameter parent: The outer `redlock run` that holds the same lock according to the environment, if any.
+    /// - Parameter parent: An ancestor `redlock run` process that already holds this lock, if any.
     @MainThread
     func beginWait(for resource: Resource, on redlock: Redlock, heldByParent parent: HeldLocks.Holder?) {
         wait.withLock { $0.parent = parent }
@@ -172,14 +171,13 @@ extension EventLog {
         warning("waiting for '\(resource)': \(reason)", event: "waiting")
     }
 
-    /// Prints a warning when a renewal is overdue, and runs until the task is cancelled. Only the quiet format needs
-    /// this warning; the other formats print the `nodeStalled` event.
+    /// Warns about late renewals until the task is cancelled. Only the quiet format needs this warning, because the
+    /// other formats print the `nodeStalled` event.
     @MainThread
     func watchRenewals(ttl: Duration, maximumHold: Duration?) async {
         let start = ContinuousClock.now
         while format == .quiet, !Task.isCancelled {
-            // Stop checking one TTL before the `--max-hold` limit. Renewals end there on purpose, and would be reported
-            // as overdue.
+            // Renewals stop on purpose one TTL before the `--max-hold` limit. Do not report them as late.
             if let maximumHold, .now - start >= maximumHold - ttl { return }
             if let line = renewals.withLock({ $0.lineIfOverdue(ttl: ttl, at: .now) }) {
                 Console.complain("redlock: \(line)")
@@ -188,7 +186,7 @@ extension EventLog {
         }
     }
 
-    /// Prints why the program is still waiting for the command or its descendants, and lists those processes.
+    /// Prints why `redlock` is still waiting for its child process or other descendants, and lists them.
     func waiting(_ delay: Supervisor.Delay, members: [Descendants.Member], signalsAll: Bool) {
         let names = members.filter { !$0.hasEnded }.map { "\($0)" + ($0.isStopped ? " stopped" : "") }
         let list = names.isEmpty ? "" : ": \(names.joined(separator: ", ").excerpt(120))"
@@ -265,8 +263,7 @@ extension EventLog {
         log(event) { $0.add("message", value: message) }
     }
 
-    /// Prints the final error: why the command did not run to completion, and a hint on what to do. This is the last
-    /// line of output, in the JSON format too.
+    /// Prints the error that ends the program, with a hint on what to do. No output follows, even with `--json`.
     func failure(_ message: String, code: String, hint: String = "") {
         guard format == .json else {
             let line = "\(Console.styled("redlock:", style: .bad, on: .errors)) \(message)"
@@ -279,7 +276,7 @@ extension EventLog {
         Console.complain(object.text, isLast: true)
     }
 
-    /// Returns the message that reports `count` lines dropped because standard error was not read fast enough.
+    /// Returns the warning "N lines were dropped". The log drops lines if standard error is read too slowly.
     func droppedLine(_ count: Int) -> String {
         guard format == .json else {
             return
@@ -292,8 +289,8 @@ extension EventLog {
 }
 
 extension Resource {
-    /// The resource name for JSON output. Valid UTF-8 is left unescaped, because the JSON encoder escapes it. Other
-    /// names use the escaped `description`, because JSON cannot represent arbitrary bytes.
+    /// The resource name for JSON output. A name in valid UTF-8 is used as is. Any other name is replaced by its
+    /// `description`, because JSON cannot represent arbitrary bytes.
     var jsonText: String {
         all.map { String(validating: $0.bytes, as: UTF8.self) ?? $0.description }.joined(separator: ", ")
     }

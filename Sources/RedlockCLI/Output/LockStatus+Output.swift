@@ -25,7 +25,7 @@ extension [LockStatus] {
 }
 
 extension LockStatus {
-    /// The owners to display: the lock's holders or, if no client has a quorum, the client with keys on the most nodes.
+    /// The owners to display: the lock's holders or, if there are none, the client with the largest number of keys.
     var shownOwners: [Owner] { holders.isEmpty ? owner.map { [$0] } ?? [] : holders }
 
     /// The length of the wait queue, for display. A "+" marks a lower bound, because nodes report only the start of a

@@ -2,8 +2,8 @@ import Redlock
 import RedlockAdmin
 
 extension Redlock {
-    /// Looks up the holder of the resource or, for several resources, of the first that is held. Returns nil if the
-    /// nodes show no holder that uses this library.
+    /// Returns the first of the given resources that is held, and the name of its holder. Ignores holders that do not
+    /// use this library.
     func holder(of resource: Resource) async -> (resource: Resource, name: String)? {
         let statuses = try? await statuses(of: resource.all, endingAtQuorum: true)
         let held = statuses?.first { $0.state == .held && $0.owner?.isForeign == false }

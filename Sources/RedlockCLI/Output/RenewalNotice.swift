@@ -2,10 +2,10 @@ import Redlock
 
 /// Decides when `redlock run` warns about problems with renewing its lock.
 ///
-/// An operator should be warned before the lock is lost, but not about each retry. The rule: *warn once when a renewal
-/// fails or less than half of the TTL is left. Print one more message when a renewal succeeds again.* The remaining
-/// time is checked because a renewal on a hung server stays pending, and may never fail. A healthy lease always has
-/// more than half of the TTL left, because it is renewed after a third of the TTL.
+/// The rule: *warn once when a renewal fails or less than half of the TTL is left. Print one more message when a
+/// renewal succeeds again.*
+///
+/// The TTL condition detects a renewal that hangs instead of failing. A healthy lease is renewed well before then.
 struct RenewalNotice {
     /// The resource and expiry time of the current lease; nil while no lock is held.
     private var lease: (resource: Resource, validUntil: ContinuousClock.Instant)?

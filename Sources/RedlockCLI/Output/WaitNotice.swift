@@ -53,10 +53,12 @@ struct WaitNotice: Sendable {
         return nil
     }
 
-    /// Returns the message for a long wait; nil if a message was already printed, or if the wait is expected.
+    /// Returns the message for a long wait; nil if a message was already printed.
     ///
-    /// - Parameter isWatched: Whether standard error is a terminal. Waiting for another holder is normal, so it is
-    ///   reported only on a terminal or if the wait has no time limit. This keeps cron from mailing the message.
+    /// Cron mails any output, and waiting for another holder is normal. So such a wait gets a message only on a
+    /// terminal, or if the wait has no time limit.
+    ///
+    /// - Parameter isWatched: Whether standard error is a terminal.
     mutating func reminder(isWatched: Bool, at now: ContinuousClock.Instant) -> String? {
         printed == nil && (cause != .holder || isWatched || isEndless) ? text(at: now) : nil
     }

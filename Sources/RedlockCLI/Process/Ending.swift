@@ -19,7 +19,7 @@ enum Ending {
         }
     }
 
-    /// Terminates the program by a signal. Shells and systemd distinguish this from a normal exit with code 128 + n.
+    /// Terminates the program by a signal. Shells and systemd distinguish this from `exit(128 + signal)`.
     static func die(of signal: Int32) -> Never {
         Console.flush()
         cprocess_die_of(signal)

@@ -7,8 +7,8 @@ import RedlockPlatform
 /// The main thread handles signals, runs timers, and does the work of `redlock run`. This work avoids Dispatch's thread
 /// pool, because Dispatch retries forever if the system refuses to create a thread.
 ///
-/// The main thread also spawns the command. The kernel sends a child its parent-death signal when the *thread* that
-/// spawned it exits. The spawning thread must therefore live as long as the process.
+/// The main thread also spawns the child process. The kernel sends a child its parent-death signal when the *thread*
+/// that spawned it exits. The spawning thread must therefore live as long as this process.
 @globalActor
 package actor MainThread {
     package static let shared = MainThread()
@@ -41,8 +41,8 @@ struct ReceivedSignal: Sendable {
 
 /// The main thread's event loop. Handles signals and timers, and is the executor of ``MainThread``.
 ///
-/// All threads keep the signals blocked, except during a blocking write of output. Other threads wake the loop by
-/// sending SIGCHLD to the main thread. After any signal, the loop checks for all kinds of pending work.
+/// Each thread masks the loop's signals, except during a blocking write of output. To wake the loop, a thread sends
+/// SIGCHLD to the main thread. After any signal, the loop checks for all pending work.
 final class MainLoop: SerialExecutor, TaskExecutor {
     typealias SignalHandler = @MainThread @Sendable (ReceivedSignal) -> Void
 
@@ -92,15 +92,14 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         while let signal = nextSignal(of: RedlockCommand.start.ending, until: .now) { handler(signal) }
     }
 
-    /// Applies the default action of a pending signal, if there is one. Used while no handler is installed.
+    /// If a signal is pending, applies its default action. Called only while no handler is installed.
     private func dispatchPendingSignal() {
         if let signal = nextSignal(of: RedlockCommand.start.ending, until: .now) { dispatch(signal) }
     }
 
     /// Runs the loop until the process exits. Must be called on the main thread.
     ///
-    /// The program has no async `main`, because that would hand the main thread over to Dispatch, which parks the
-    /// thread with all signals unblocked.
+    /// An async `main` would not work: Dispatch would take over the main thread, and unblock all signals there.
     ///
     /// - Parameter signals: The signals to wait for, including SIGCHLD. They must be blocked in all threads.
     func run(waitingFor signals: sigset_t) -> Never {

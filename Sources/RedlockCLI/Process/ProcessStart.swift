@@ -5,13 +5,13 @@ import RedlockPlatform
 /// Saves the signal state that the process inherited, and sets up signals and standard streams at startup. The process
 /// may have been started with any signal ignored or blocked, and with standard input, output or error closed.
 struct ProcessStart: Sendable {
-    /// The signals that are passed on to the command.
+    /// The signals that are passed on to the child process.
     static let forwarded = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH]
 
-    /// The signal state that this process inherited. The command is started with the same state.
+    /// The signal state that this process inherited. The child process starts with the same state.
     let inherited: SignalState
-    /// The signals that the main thread waits for. Signals inherited as ignored or blocked are excluded (except
-    /// SIGCHLD), so they still have no effect.
+    /// The signals that the main thread waits for. The set always contains SIGCHLD. It omits any other signal that was
+    /// ignored or blocked when this process started.
     let awaited: sigset_t
     /// The signals in `awaited` except SIGCHLD. They are unblocked during a blocking write of output, so that they can
     /// terminate or suspend the program as usual.
@@ -25,8 +25,7 @@ struct ProcessStart: Sendable {
         self.inherited = inherited
         var awaited = Self.set(of: (Self.forwarded + [SIGTSTP]).filter { inherited.takes($0) })
         ending = awaited
-        // Always wait for SIGCHLD, even if it was inherited as ignored or blocked, so that the command's exit is
-        // noticed.
+        // Always wait for SIGCHLD, even if it was inherited as ignored or blocked, so that the child's exit is noticed.
         unsafe sigaddset(&awaited, SIGCHLD)
         self.awaited = awaited
         cprocess_expect_children()
@@ -37,16 +36,15 @@ struct ProcessStart: Sendable {
         // Install handlers that terminate the program, so that Ctrl-C or SIGTERM works even if a write to standard
         // output or error hangs. The handlers run only during such a write; at other times the signals are blocked.
         for number in Self.forwarded where number != SIGWINCH && inherited.takes(number) { cprocess_end_on(number) }
-        // Block the signals that would suspend this program in the background, because it must keep running while the
-        // command runs. SIGTTOU is sent when the program hands the terminal over. SIGTTIN is sent to the whole process
-        // group when another member reads from the terminal.
+        // This program must keep running while its child runs, so block two signals that would suspend the program in
+        // the background. SIGTTOU arrives when the program hands the terminal over. SIGTTIN arrives when another member
+        // of the process group reads from the terminal.
         var background = Self.set(of: [SIGTTOU, SIGTTIN])
         unsafe pthread_sigmask(SIG_BLOCK, &background, nil)
     }
 
-    /// Opens a placeholder for each of the descriptors 0 to 2 that is closed. Otherwise a new socket could get one of
-    /// these numbers, and be used as a standard stream. The placeholders are close-on-exec, so the command still finds
-    /// these descriptors closed.
+    /// Opens a placeholder for each closed standard stream (descriptors 0 to 2). Otherwise a new socket could get one
+    /// of these numbers, and be used as a standard stream. The child process does not inherit the placeholders.
     private static func fillStandardStreams() {
         for number in STDIN_FILENO...STDERR_FILENO where fcntl(number, F_GETFD) < 0 {
             // `open` returns the lowest free descriptor, which is `number` because all lower ones are open. If /dev is
@@ -60,7 +58,7 @@ struct ProcessStart: Sendable {
     /// Whether the process was started without standard output.
     static var lacksOutput: Bool { fcntl(STDOUT_FILENO, F_GETFD) & FD_CLOEXEC != 0 }
 
-    /// Suspends this process, as Ctrl-Z does, and returns when the process is continued.
+    /// Suspends this process with the signal `number`, as Ctrl-Z does. Returns when the process is continued.
     ///
     /// - Parameter withGroup: Whether to suspend the whole process group. Must be true if the terminal did not send the
     ///   signal to this group.
@@ -70,8 +68,7 @@ struct ProcessStart: Sendable {
         var stop = set(of: [number])
         var resume = set(of: [SIGCONT])
         var before = sigset_t()
-        // Block SIGCONT so that it stays pending. A pending SIGCONT afterwards shows that the process was really
-        // suspended.
+        // Block SIGCONT, so that the check below can find it pending. That proves that the process was suspended.
         unsafe pthread_sigmask(SIG_BLOCK, &resume, &before)
         defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
         if withGroup { kill(0, number) } else { raise(number) }

@@ -12,8 +12,8 @@ final class ChildRunner {
 
     /// The environment variable with the command's fencing token.
     static let fencingVariable = "REDLOCK_FENCING_TOKEN"
-    /// The range of the polling interval for descendants after the command has exited. The interval grows, because each
-    /// check may read all of /proc.
+    /// The shortest and longest interval between checks for processes that outlive the child process. The interval
+    /// grows, because each check may read all of /proc.
     private static let checkIntervals = Duration.milliseconds(10) ... .milliseconds(200)
 
     private let options: RunOptions
@@ -139,8 +139,8 @@ extension ChildRunner {
             guard let run else { return _ = ProcessStart.stop(withGroup: false) }
             if run.exit != nil { run.jobControl.askCommandToSuspend() } else { run.jobControl.suspendWithOrphans() }
         default:
-            // Before handling Ctrl-C or Ctrl-\, check whether the command has exited, because the supervisor treats the
-            // key press differently then. SIGCHLD may still be pending: the kernel delivers SIGINT and SIGQUIT first.
+            // The effect of Ctrl-C or Ctrl-\ depends on whether the child process has exited, so check that first. Its
+            // SIGCHLD may still be pending, because the kernel delivers SIGINT and SIGQUIT before SIGCHLD.
             if signal.isKey { reap() }
             handle(.received(.init(number: signal.number, isFromTerminal: terminal.hasSent(signal))))
         }

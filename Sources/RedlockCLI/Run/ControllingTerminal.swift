@@ -2,9 +2,9 @@ import RedlockPlatform
 
 /// The terminal from which this program was started.
 ///
-/// The command runs in its own process group, at first in the background. This program's group stays in the foreground,
-/// so that Ctrl-C also reaches the calling script, or a pager in the same pipeline. If the command tries to use the
-/// terminal, the kernel suspends it with SIGTTIN or SIGTTOU. Only then is the command moved to the foreground.
+/// The child process starts in the background, in its own process group. This program's group stays in the foreground,
+/// so that Ctrl-C also reaches the calling script, or a pager in the same pipeline. If the child tries to use the
+/// terminal, the kernel suspends the child with SIGTTIN or SIGTTOU. Only then does the child move to the foreground.
 struct ControllingTerminal: Sendable {
     /// The descriptor of /dev/tty; nil if there is no terminal, as in a service or a cron job.
     private let descriptor: Int32?

@@ -2,11 +2,11 @@ import CRedlockProcess
 import RedlockHost
 import RedlockPlatform
 
-/// The command of `redlock run` and all processes that it has started.
+/// The child process of `redlock run` and all its descendants.
 ///
-/// Signalling the command's process group is not enough, because programs such as `timeout` and `setsid` leave the
-/// group. So this program becomes a subreaper: it adopts orphaned descendants, and can therefore find all descendants
-/// in /proc.
+/// Signalling the child's process group is not enough, because programs such as `timeout` and `setsid` leave the group.
+/// So this program becomes a subreaper: it adopts orphaned descendants, and can therefore find all descendants in
+/// /proc.
 ///
 /// There are two limits. Without /proc, only the process group is known. In a sandbox that forbids subreapers, orphans
 /// outside the group cannot be tracked.
@@ -27,8 +27,8 @@ final class Descendants {
             guard let stat = Folder.text(of: "/proc/\(process)/stat"), let start = stat.firstIndex(of: "("),
                 let end = stat.lastIndex(of: ")")
             else { return nil }
-            // Index 0 is field 2 of proc_pid_stat(5). The fields used are 3 (state), 4 (parent), 5 (process group), 6
-            // (session) and 20 (number of threads).
+            // The indices are 1: state, 2: parent, 3: process group, 4: session, 18: number of threads. Add 2 to get
+            // the field numbers of proc_pid_stat(5).
             let fields = stat[end...].split(separator: " ")
             guard fields.count > 18, let id = pid_t(stat.prefix { $0 != " " }), let parent = pid_t(fields[2]),
                 let group = pid_t(fields[3]), let session = pid_t(fields[4])
@@ -43,13 +43,12 @@ final class Descendants {
         }
     }
 
-    /// The children that this process had before it started the command. They are inherited from a shell that ran
-    /// `exec redlock`.
+    /// The children that this process already had at startup. They come from a shell that ran `exec redlock`.
     private let inheritedChildren = Set(Descendants.all().filter { $0.parent == getpid() }.map(\.id))
 
     private let adoptsOrphans = cprocess_adopt_orphans()
-    /// A pipe that all descendants inherit, used to recognize daemons: they close it, while background work keeps it
-    /// open. Nil if the pipe could not be created; no descendant is then treated as a daemon.
+    /// A pipe that all descendants inherit. Daemons close the pipe, while background work keeps it open. If the pipe
+    /// could not be created, no descendant is treated as a daemon.
     private let pipe = InheritedPipe()
     /// The processes that have already been sent SIGTERM. Many programs abort their work on a second SIGTERM.
     private var terminated: Set<pid_t> = []
@@ -67,7 +66,7 @@ final class Descendants {
         return (Folder.names(in: "/proc") ?? []).filter { Int($0) != nil }.compactMap { Member($0) }
     }
 
-    /// Returns the command and its descendants, as found in /proc.
+    /// Returns the child process and its descendants, as found in /proc.
     ///
     /// - Parameter isSkipped: Returns true for a process whose descendants should be omitted.
     func members(skippingBelow isSkipped: (Member) -> Bool = { _ in false }) -> [Member] {
@@ -81,10 +80,10 @@ final class Descendants {
         return found
     }
 
-    /// The kind of descendants that are still running: processes that do the command's work, only daemons, or none.
+    /// The kind of descendants that are still running: working processes, only daemons, or none.
     ///
-    /// If any descendant exists, the scan of /proc finds at least one, even while processes fork and exit. The reason
-    /// is that one of them is always a direct child of this program, and stays in /proc until this program reaps it.
+    /// If any descendant exists, the scan of /proc finds at least one, even while processes fork and exit. One
+    /// descendant is always a direct child of this program, and stays in /proc until this program reaps it.
     var remains: Supervisor.Remains {
         guard !command.hasGroup else { return .work }
         let members = members()
@@ -96,8 +95,8 @@ final class Descendants {
         return pipe?.isAtEnd == true && members.allSatisfy { $0.session != session } ? .daemons : .work
     }
 
-    /// The descendants whose parents have exited, as pid arguments for kill(2). Falls back to the command's process
-    /// group if orphans cannot be identified.
+    /// The descendants whose parents have exited, as pid arguments for kill(2). Falls back to the child's process group
+    /// if orphans cannot be identified.
     private var orphans: [pid_t] {
         guard adoptsOrphans, Member("self") != nil else { return [-command.id] }
         return members { _ in true }.filter { !$0.hasEnded }.map(\.id)
@@ -129,10 +128,10 @@ final class Descendants {
         terminated.insert(orphan)
     }
 
-    /// Signals the command's process group and all descendants outside that group.
+    /// Signals the child's process group and all descendants outside that group.
     private func signalAll(_ number: Int32) throws(ChildProcess.SignalFailure) {
-        // Avoid signalling a process twice. If a descendant is itself a `redlock`, it forwards SIGTERM to its direct
-        // children, and suspends or continues all of its descendants. So skip those processes here.
+        // Skip the processes that a nested `redlock` will signal, so that none is signalled twice. A nested `redlock`
+        // forwards SIGTERM to its direct children, and suspends or continues all of its descendants.
         let name = Member("self")?.name
         var recipients = members { $0.name == name && ![SIGTERM, SIGKILL].contains(number) }
         if number == SIGTERM {

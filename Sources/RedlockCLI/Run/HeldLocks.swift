@@ -29,7 +29,7 @@ struct HeldLocks: Sendable {
 
     func hasHolder(_ process: pid_t) -> Bool { entries.contains { $0.hasPrefix("\(process) ") } }
 
-    /// The environment variable for the command, as `NAME=value`.
+    /// The environment variable for the child process, as `NAME=value`.
     var variable: [UInt8] { [UInt8]("\(Self.name)=\(entries.joined(separator: ";"))".utf8) }
 
     func adding(_ keys: [[UInt8]], on nodes: [String], by process: pid_t = getpid()) -> HeldLocks {

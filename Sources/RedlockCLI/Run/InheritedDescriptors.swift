@@ -4,16 +4,15 @@ import RedlockPlatform
 /// Decides whether `redlock run` can safely retry the command, given the file descriptors that the command inherits.
 ///
 /// A failed attempt may have consumed its input, so that a retry finds nothing to do and succeeds. Or the attempt may
-/// have written half of a dump, and a retry would append to that half. So *a retry is allowed only if every descriptor
-/// is a device, an empty input, or the log* (the destination of standard error). Jobs started by cron or systemd meet
-/// this condition.
+/// have written half of its output, and a retry would append to that half. So *a retry is allowed only if every
+/// descriptor is a device, an empty input, or the log* (the destination of standard error). Jobs started by cron or
+/// systemd meet this condition.
 struct InheritedDescriptors: Sendable {
     /// If /dev/fd cannot be listed, all descriptors below this number are probed instead.
     private static let searchLimit: Int32 = 1_024
 
     private let numbers: [Int32]
-    /// The input descriptors from which the command may read data. Excludes character devices such as terminals and
-    /// /dev/null, empty read-only files, and pipes that were empty and had no writer at startup.
+    /// The input descriptors that may carry data. Character devices, such as terminals, do not count.
     private let inputs: [Int32]
 
     /// Records the inherited descriptors. Must run before any connection is opened.
@@ -23,11 +22,10 @@ struct InheritedDescriptors: Sendable {
         inputs = numbers.filter { ($0 == STDIN_FILENO || Self.isReadOnly($0)) && Self.mayCarryData($0) }
     }
 
-    /// Whether the command may have consumed input that cannot be read again. If so, `--forever` does not restart the
-    /// command.
+    /// Whether the child process may have consumed input that cannot be read again. If so, `--forever` does not restart
+    /// the child.
     ///
-    /// True if any input is a file, a pipe with data, or a closed pipe. Outputs are not checked, because a restarted
-    /// command is allowed to append to them.
+    /// An input counts if `poll` reports it as ready: a file, a pipe with data, or a closed pipe.
     var hasSpentInput: Bool { inputs.contains { Self.events(of: $0) != 0 } }
 
     /// A message that explains which inherited descriptor makes a retry unsafe; nil if a retry is safe.
@@ -49,8 +47,8 @@ struct InheritedDescriptors: Sendable {
         switch file.st_mode & S_IFMT {
         case S_IFCHR: return false
         case S_IFREG: return file.st_size > 0 || !isReadOnly(descriptor)
-        // A pipe carries no data if it is the `InheritedPipe` of an outer `redlock run`, or if it is empty and closed.
-        // For an empty, closed pipe, `poll` reports POLLHUP and no other event.
+        // Two kinds of pipe carry no data: the `InheritedPipe` that an outer `redlock run` passes down, and an empty
+        // pipe with no writer (`poll` reports only POLLHUP).
         default: return file.st_mode != InheritedPipe.mode && events(of: descriptor) != POLLHUP
         }
     }

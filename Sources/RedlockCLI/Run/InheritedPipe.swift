@@ -1,7 +1,8 @@
 import RedlockPlatform
 
-/// A pipe that distinguishes daemons from background work: a daemon closes its inherited descriptors, while background
-/// work keeps them open. The command inherits the write end, just as it would inherit the locked file under flock(1).
+/// A pipe that shows whether the child process has left background work running. The child and its descendants inherit
+/// the write end, as they would inherit the locked file under flock(1). Background work keeps that end open, but a
+/// daemon closes it.
 final class InheritedPipe {
     /// The lowest descriptor number for the write end. Lower numbers are unsafe: shell scripts use 0 to 9, and the
     /// children of a bash login shell do not inherit 10 to 19.
@@ -32,7 +33,7 @@ final class InheritedPipe {
         close(readEnd)
     }
 
-    /// Closes this process's copy of the write end. Call this after the command has started.
+    /// Closes this process's copy of the write end. Call this after the child process has started.
     func closeWriteEnd() {
         if let end = writeEnd.take() { close(end) }
     }

@@ -3,19 +3,19 @@ import RedlockPlatform
 
 /// Implements shell job control for `redlock run`: Ctrl-Z, `fg`, and passing the terminal to the command.
 ///
-/// When the command is suspended, the shell expects this program to be suspended too. But a suspended program cannot
-/// renew the lock. So this program suspends all descendants before it suspends itself. When it resumes, it continues
-/// them if enough of the lease is left, and otherwise kills them.
+/// When the command is suspended, the shell expects this program to be suspended too. That stops lock renewal, so this
+/// program suspends all descendants first. After `fg`, the descendants resume if the lease has enough time left.
+/// Otherwise they are killed.
 @MainThread
 final class JobControl {
-    /// The time that processes get to suspend themselves after SIGTSTP, before they are sent SIGSTOP. The time is
-    /// halved for each level of nested `redlock run`, so that the inner one finishes before the outer one stops it.
+    /// The maximum delay between SIGTSTP and SIGSTOP, during which processes can suspend themselves. A nested
+    /// `redlock run` halves the delay, so that it can stop its own descendants before it receives SIGSTOP.
     private static let stopTime = Duration.milliseconds(800 >> HeldLocks.inherited.depth)
 
     private let descendants: Descendants
     private let terminal: ControllingTerminal
-    /// Whether the lease expires too soon for the usual delay between SIGTERM and SIGKILL (`--grace`). If so, the
-    /// command must be killed at once. Always false if `--grace` allows the command to outlast the lock.
+    /// Whether the command must be killed at once, because the lease has at most the `--grace` period left. Always
+    /// false if the options allow the command to outlast the lock.
     private let isOutOfTime: () -> Bool
     private let kill: () -> Void
     /// Whether this program has received SIGTSTP and is waiting for the command to suspend.
@@ -54,22 +54,21 @@ final class JobControl {
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
         if wantsTerminal, terminal.isInForeground { return terminal.give(to: group) }
         let hasTerminal = terminal.belongs(to: group)
-        // Suspend this program too only if shell job control suspended the command. After a manual `kill -STOP`, keep
-        // running and renewing the lock. SIGSTOP does count as job control if the command is in the foreground, because
-        // some programs handle Ctrl-Z by sending themselves SIGSTOP.
+        // Suspend this program only if shell job control suspended the command. While the command has the terminal, any
+        // stop signal counts, because some programs turn Ctrl-Z into SIGSTOP.
         let isJobControl = wantsTerminal || signal == SIGTSTP || hasTerminal
         guard terminal.exists || isSuspendWanted, isJobControl else { return }
         isSuspendWanted = false
         guard suspendDescendants() else { return }
         terminal.takeBack(from: group)
         // If this program runs under another `redlock run`, only that outer process can hand over the terminal. To
-        // request it, suspend our process group with the same SIGTTIN or SIGTTOU that suspended the command.
+        // request the terminal, suspend our process group with the same SIGTTIN or SIGTTOU that suspended the command.
         let asksOuter = wantsTerminal && HeldLocks.inherited.depth > 0
         let hasStopped = ProcessStart.stop(withGroup: hasTerminal || asksOuter, by: asksOuter ? signal : SIGTSTP)
         killIfOutOfTime()
         if hasTerminal { terminal.give(to: group) }
-        // Resume the descendants, with one exception: the command needs the terminal, but no shell can move this
-        // program to the foreground (`hasStopped` is false). The kernel would just suspend the command again.
+        // If this program failed to suspend itself, no shell will give it the terminal. A command that needs the
+        // terminal would then stop again at once, so leave it suspended.
         if hasStopped || !wantsTerminal { try? descendants.signal(SIGCONT, to: .all) }
     }
 
@@ -82,15 +81,15 @@ final class JobControl {
         if isOutOfTime(), hasWork() { kill() }
     }
 
-    /// Suspends the command and all descendants. Returns false if signalling them is not permitted, or if they have
-    /// exited or were killed.
+    /// Suspends the command and all descendants, or kills them if the lease is running out. Returns true only if they
+    /// were suspended.
     private func suspendDescendants() -> Bool {
         do {
             // Send SIGTSTP first because, unlike SIGSTOP, it can be caught. A descendant such as a nested `redlock run`
             // needs that chance to suspend its own children.
             try descendants.signal(SIGTSTP, to: .all)
-            // This wait blocks the main thread, which therefore cannot react to a lost lock. So stop waiting before the
-            // lock expires.
+            // This loop blocks the main thread, which normally handles a lost lock. So the loop checks the lease
+            // itself, with `isOutOfTime`.
             let deadline = ContinuousClock.now + Self.stopTime
             while .now < deadline, !isOutOfTime(),
                 descendants.members().contains(where: { !$0.isStopped && !$0.hasEnded })

@@ -15,8 +15,8 @@ struct OnceOptions: Sendable {
     let retention: Duration?
     let isRerun: Bool
     private(set) var policy = JobPolicy()
-    /// `--once-ok`: whether to exit with 0 if the run is already done or is skipped (its starting deadline has passed,
-    /// or the next run is due). With a schedule, the exit code is also 0 if another process is working on the run.
+    /// Whether a skipped run exits with 0 (`--once-ok`). That covers a run that is already done or past its starting
+    /// deadline, a run whose successor is due, and a scheduled run that another process is working on.
     let succeedsIfSkipped: Bool
     /// Whether to keep waiting, with no time limit, while another process is working on the same run.
     let awaitsOtherAttempts: Bool
@@ -27,7 +27,7 @@ struct OnceOptions: Sendable {
     /// to pull a container image.
     private static let usualDelay = Duration.seconds(600)
 
-    /// The largest expected difference between the times at which two machines start the same run.
+    /// The longest expected time between two hosts starting the same run.
     private static let usualSpread = Duration.seconds(3_600)
 
     static let options: [Option] = [

@@ -11,11 +11,11 @@ extension RunCommand {
     /// The environment variables with the name of the run and the number of the attempt.
     nonisolated static let runVariable = "REDLOCK_RUN"
     private static let attemptVariable = "REDLOCK_ATTEMPT"
-    /// The minimum wait for a job's lock, even with `--nonblock`. Another process may hold the lock only briefly, to
+    /// The minimum wait for a job's lock, even with `--nonblock`. Another process might be holding the lock just to
     /// check whether the run is done. This wait lets that process release the lock, or record which run it has started.
     private static let shortestWait = Duration.seconds(1)
-    /// How many times during one wait for the lock `--once` checks whether another process is working on the same run.
-    /// If one is, the wait restarts. A single check could miss that process during an outage, or between its attempts.
+    /// How often, during one wait for the lock, `--once` checks whether another process is working on the same run. If
+    /// one is, the wait restarts. A single check could miss that process during an outage or between attempts.
     private static let looksPerWait = 3
     private static let delayAfterLook = Duration.milliseconds(100)
 
@@ -36,7 +36,7 @@ extension RunCommand {
                     return .skipped(exitCode: 0)
                 }
                 // If an earlier attempt failed, return that failure instead of this lock error. The lock error's exit
-                // code would wrongly suggest that the command never ran.
+                // code would wrongly suggest that the child process never ran.
                 guard let lastFailure else { throw error }
                 if error.code != .heldByAnother { log.givingUp(request.run, reason: error.description) }
                 return lastFailure
@@ -82,8 +82,8 @@ extension RunCommand {
     /// Waits for the lock, and begins an attempt if one is due.
     ///
     /// - With a schedule, the wait ends when the next run is due, because the scheduler then starts a new process.
-    /// - With `--once`, the wait continues as long as another process is working on the same run. `--wait` and
-    ///   `--nonblock` turn this off.
+    /// - With `--once`, the wait is extended while another process works on the same run, unless the user passed
+    ///   `--wait` or `--nonblock`.
     private func begin(_ request: inout JobRequest, within wait: Duration, once: OnceOptions) async throws -> RunStart<
         Lease
     > {
@@ -125,7 +125,7 @@ extension RunCommand {
         }
     }
 
-    /// Runs the command for an attempt that has begun, stores its outcome, and releases the lock.
+    /// Runs the child process for an attempt that has begun, stores its outcome, and releases the lock.
     private func work(on attempt: RunAttempt, as holder: JobHolder<Lease>) async throws -> Outcome {
         let variables = ["\(Self.runVariable)=\(attempt.run.name)", "\(Self.attemptVariable)=\(attempt.number)"]
         let end: ChildRunner.End

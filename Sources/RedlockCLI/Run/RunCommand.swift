@@ -15,10 +15,10 @@ struct RunCommand {
         run: { await run(try RunOptions($0)) })
 
     enum Outcome {
-        /// The command ran. The error is non-nil if the lock was lost, or if the nodes did not record the success.
+        /// The child process ran. The error is non-nil if the lock was lost or the nodes did not record the success.
         case ran(ChildRunner.End, RedlockError?)
         case notStarted(any Error)
-        /// The command was not started. The run is already done, is in progress in another process, or has missed its
+        /// No child process was started. The run is already done, is in progress in another process, or has missed its
         /// starting deadline.
         case skipped(exitCode: Int32)
     }
@@ -79,7 +79,7 @@ struct RunCommand {
         }
     }
 
-    /// Acquires the lock, runs the command, and releases the lock. If the lease expires just before the command starts,
+    /// Acquires the lock, runs the child process, and releases the lock. If the lease expires before the child starts,
     /// acquires the lock again within the original deadline.
     private func runUnderLock() async throws -> Outcome {
         let deadline = redlock.deadline(after: options.wait)
@@ -98,7 +98,7 @@ struct RunCommand {
         }
     }
 
-    /// Runs the command under `lease`, with environment variables that describe the lock.
+    /// Runs the child process under `lease`, with environment variables that describe the lock.
     ///
     /// - Parameter variables: Additional environment variables, as `NAME=value`.
     /// - Throws: The errors of ``ChildRunner/run(under:environment:)``.
@@ -117,10 +117,10 @@ struct RunCommand {
         return try await runner.run(under: lease, environment: environment)
     }
 
-    /// Releases the lock. Returns the error if the lease was lost while the command ran, otherwise nil.
+    /// Releases the lock. Returns the error if the lease was lost while the child process ran, otherwise nil.
     private func release(_ lease: Lease, after verdict: Verdict) async -> RedlockError? {
-        // Activate the minimum hold time (`--at-least`). Despite its name, `beginWork` can be called after the command
-        // has finished, as long as it comes before the release.
+        // Despite its name, `beginWork` may be called after the work. It only makes the release respect the minimum
+        // hold time (`--at-least`).
         lease.beginWork(options.kind)
         let watch = options.minimumHold != nil ? watchRelease(exit: verdict.exit) : nil
         defer { watch?.cancel() }
@@ -130,19 +130,18 @@ struct RunCommand {
 
     /// Returns a "lock lost" error if the verdict is `lost`, otherwise nil.
     ///
-    /// This program kills a suspended command when the lease has expired or nearly expired. The client may not report
-    /// that as a loss, so the error is created here.
+    /// If the child process stays suspended until the lease is about to expire, this program kills the child. The lease
+    /// may still be valid and report no loss, so the error is created here.
     func lossWhileSuspended(_ verdict: Verdict) -> RedlockError? {
         guard verdict == .lost else { return nil }
         return RedlockError(
             .lost, "the lease expired or nearly expired while the command was suspended", resource: options.resource)
     }
 
-    /// Starts a watchdog task for the last write to the nodes after the command has ended. That write stores the run's
-    /// result, or keeps the lock held for the rest of `--at-least`.
+    /// Starts a task that monitors the last write to the nodes: the run's success, or the hold for `--at-least`.
     ///
-    /// If the write is slow, the task prints a warning. If a signal has asked this program to stop, the task
-    /// terminates the program with status `exit` instead of waiting longer.
+    /// If the nodes are slow, the task prints a warning. If a signal has also asked this program to stop, the task
+    /// terminates the program with status `exit`.
     func watchRelease(exit: Exit) -> Task<Void, any Error> {
         MainThread.start {
             for round in 0... {
@@ -178,7 +177,7 @@ extension RunCommand {
         }
     }
 
-    /// Prints an explanation if the command exited with 0 but `redlock` reports the run as incomplete.
+    /// Prints an explanation if the child process exited with 0 but `redlock` reports the run as incomplete.
     private func explain(_ verdict: Verdict) {
         switch verdict {
         case .unconfirmed(let signal):

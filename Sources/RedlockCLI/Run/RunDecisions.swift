@@ -1,8 +1,8 @@
 // Decides whether `redlock run` with `--schedule`, `--every` or `--once` retries, skips or gives up. This code has no
 // side effects.
 //
-// A scheduled run that fails is retried until `--wait` expires, whether the command failed or the lock was lost. With
-// `--once` or `--rerun` there is only one attempt, because the caller is waiting for the result.
+// If the child process fails or the lock is lost, a scheduled run is retried until `--wait` expires. With `--once` or
+// `--rerun` there is only one attempt, because the caller is waiting for the result.
 
 /// A failed attempt at a scheduled run.
 struct FailedAttempt {
@@ -24,21 +24,20 @@ struct FailedAttempt {
     }
 }
 
-/// A wait for the job's lock that timed out while another process held the lock.
+/// The state of a run after this process has timed out waiting for the job's lock.
 struct ExpiredWait {
     var isScheduled: Bool
     var isDone = false
     var isRunningElsewhere = false
     var isNextRunDue = false
 
-    /// The reason to report for giving up on the run. Nil if the run can be skipped instead, which is possible in two
-    /// cases:
+    /// The reason why this process gives up on the run. Nil if the run can be skipped instead:
     ///
     /// - The run is already done.
-    /// - The run has a schedule, and another process is working on it.
+    /// - Or the run has a schedule, and another process is working on it.
     var reasonToGiveUp: String? {
-        // With `--once`, it is not enough that another process is working on the run. The caller may need the finished
-        // result: for example, a service cannot start before its migration is done.
+        // With `--once`, skip the run only if it is done, because the caller may need the result. For example, a
+        // service cannot start while another process is still running its migration.
         if isDone || isScheduled && isRunningElsewhere { return nil }
         return "it is not done, and " + (isNextRunDue ? "the next run is due" : "the wait for the lock timed out")
     }

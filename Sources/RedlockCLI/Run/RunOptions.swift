@@ -105,8 +105,8 @@ struct RunOptions: Sendable {
         conflictExitCode = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
         configuration.maximumHold = try arguments.time("max-hold", Self.holdLimits)
-        // If the lock cannot be renewed, the client reports it as lost `margin` before it expires. Use that time as the
-        // default delay between SIGTERM and SIGKILL, so that the command is killed by the time the lock expires.
+        // A lock that cannot be renewed is reported as lost `margin` before it expires. Use that as the default delay
+        // between SIGTERM and SIGKILL, so that the child process is killed by the time the lock expires.
         let margin = min(ttl, configuration.maximumHold ?? ttl) / 10
         let grace = try arguments.time("grace") ?? margin
         configuration.fencing = arguments.has("fencing")
@@ -124,8 +124,8 @@ struct RunOptions: Sendable {
                 "--conflict-exit-code 0 cannot be combined with --once, where exit code 0 means that the run is done; use another code"
             )
         }
-        // Whether a success is stored on the nodes, which marks the run as done. True with `--once`, `--every` or
-        // `--schedule`, including when an outer `redlock run` has one of these options.
+        // Whether the nodes will record the run as done if it succeeds. They do if this `redlock run`, or one that
+        // started it, has `--once`, `--every` or `--schedule`.
         let isRecorded = once != nil || environmentVariable(RunCommand.runVariable) != nil
         rules = Supervisor.Rules(
             grace: grace, isLeader: isForever, releasesAtExit: arguments.has("release-at-exit"),

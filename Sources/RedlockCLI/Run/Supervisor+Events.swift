@@ -4,19 +4,18 @@ import RedlockPlatform
 
 extension Supervisor {
     struct Rules: Sendable {
-        /// The delay between SIGTERM and SIGKILL after the lock is lost, or after a `--forever` command exits by
-        /// itself. A SIGTERM that is only forwarded does not start this timer.
+        /// The delay between SIGTERM and SIGKILL. It applies when the lock is lost, or when a `--forever` child process
+        /// exits by itself. A forwarded SIGTERM does not start this timer.
         var grace: Duration
-        /// `--forever`: the command is a leader, a service that runs for as long as it holds the lock. When a leader
-        /// exits, its descendants are terminated. Otherwise the workers of a crashed leader would keep the lock held,
-        /// and no other machine could take over.
+        /// `--forever`: the child process is a leader, a service that runs for as long as it holds the lock. When a
+        /// leader exits, its descendants are terminated, so that leftover workers cannot keep the lock held.
         var isLeader = false
-        /// `--release-at-exit`: the lock is released when the command exits, even if descendants are still running.
+        /// `--release-at-exit`: release the lock when the child process exits, even if descendants are still running.
         var releasesAtExit = false
         /// `--signal-all`: SIGTERM and SIGINT are forwarded to all descendants. Other signals are not, because a reload
         /// signal would kill worker processes.
         var signalsAll = false
-        /// Whether exit code 0 counts as a success even if a termination signal arrived while the command was running.
+        /// Whether the child process's exit code 0 counts as a success even after a termination signal.
         var trustsExitCode = true
     }
 
@@ -28,7 +27,7 @@ extension Supervisor {
         var isKey: Bool { isFromTerminal && TerminalKey.signals.contains(number) }
     }
 
-    /// The kind of processes that are still running, among the command and its descendants.
+    /// Describes whether the child process or any of its descendants is still running.
     enum Remains: Sendable {
         case nothing
         /// Only daemons are left: processes that have detached themselves, as gpg-agent does.
@@ -39,14 +38,13 @@ extension Supervisor {
     enum Event: Sendable {
         case started
         case received(Signal)
-        /// The command's main process has exited. `hadTerminal` is true if its process group was in the foreground.
+        /// The child process has exited. `hadTerminal` is true if its process group was in the foreground.
         case exited(Exit, leaving: Remains, hadTerminal: Bool = false)
-        /// Reports which processes are still running. This event answers each ``Action/check(at:)``, and is also sent
-        /// periodically after the command has exited.
+        /// Reports which processes are still running. Sent in response to each ``Action/check(at:)``, and periodically
+        /// after the child process has exited.
         case checked(Remains)
         case lockLost
-        /// The command is suspended, and the lease expires too soon for a graceful stop. All processes must be killed
-        /// now.
+        /// The child process is suspended, and the lease expires too soon for a graceful stop. Kill all processes now.
         case outOfTime
     }
 
@@ -54,13 +52,13 @@ extension Supervisor {
         /// Stop waiting for the lock.
         case endWait
         case forward(Int32, to: Recipients)
-        /// Send SIGTERM to each orphan that has not received it yet.
+        /// Send SIGTERM to each orphan (a descendant whose parent has exited), at most once per process.
         case terminateOrphans
         case terminateAll
         case killAll
         case check(at: ContinuousClock.Instant)
-        /// Remember that Ctrl-C or Ctrl-\ was pressed. This program then ends by killing itself with SIGINT or SIGQUIT,
-        /// regardless of the command's result.
+        /// Remember that Ctrl-C or Ctrl-\ was pressed. This program later kills itself with SIGINT or SIGQUIT,
+        /// regardless of the child's exit status.
         case keep(TerminalKey)
         case report(Delay)
     }

@@ -6,12 +6,11 @@ import RedlockPlatform
 /// The command should behave the same with and without the lock, and no work may continue after the lock is released or
 /// lost. Three rules ensure both:
 ///
-/// 1. A signal cancels the wait for the lock. Once the command runs, signals are forwarded only to the command, as
-///    under tini and Docker, because a command with workers stops them in its own order. After the command has exited,
-///    signals go to its orphans.
+/// 1. A signal cancels the wait for the lock. Once the command runs, signals normally go only to the command, so that
+///    it can stop its workers in its own order. After the command has exited, signals go to its orphans.
 /// 2. The lock is held until the descendants have exited too. After a stop request, each orphan gets one SIGTERM and
-///    unlimited time to exit. If the lock is lost, all descendants get SIGTERM, and SIGKILL after the grace
-///    period. With `--forever`, that also happens when the command exits by itself.
+///    unlimited time to exit. If the lock is lost, all descendants get SIGTERM, and SIGKILL after the grace period.
+///    With `--forever`, descendants are stopped in the same way when the command exits by itself.
 /// 3. The run ends with one ``Verdict``, which is a success only if all of the work is complete.
 struct Supervisor {
     enum Phase {
@@ -34,8 +33,8 @@ struct Supervisor {
     /// The signals that request a stop. SIGHUP and SIGQUIT are excluded, because they often mean something else, such
     /// as a reload or a thread dump.
     private static let stopSignals = [SIGINT, SIGTERM]
-    /// The signals that `--forever` ignores while waiting for the lock, unless they come from the terminal. These
-    /// signals ask a running service to reload or to reopen its log.
+    /// The signals that ask a service to reload or to reopen its log. With `--forever`, they cancel the wait for the
+    /// lock only if they come from the terminal.
     private static let serviceSignals = [SIGHUP, SIGUSR1, SIGUSR2, SIGALRM]
 
     let rules: Rules
@@ -47,8 +46,8 @@ struct Supervisor {
     private(set) var hasSurvivors = false
     private var received: Set<Signal> = []
     private var isLockLost = false
-    /// The exit status to report instead of 0 when the work may be incomplete. Set if this program signals descendants
-    /// that are still running after the command has exited.
+    /// The exit status to report instead of 0 when the work may be incomplete. It is set when the command has exited
+    /// and this program sends a signal to the remaining descendants.
     private var cutShortExit: Exit?
     private var killTime: ContinuousClock.Instant?
     /// The time at which SIGKILL was first sent. This can be later than the planned `killTime`, if this program was
@@ -81,8 +80,8 @@ struct Supervisor {
             return drain(remains, at: now) + dueActions(at: now)
         case .lockLost:
             guard needsLock else { return [] }
-            // A leader (`--forever`) that has already exited by itself must not be restarted. So stop its descendants
-            // without setting `isLockLost`, which would cause a restart.
+            // A `--forever` command that exited before the lock was lost must not restart. So leave `isLockLost` false,
+            // and only stop the descendants.
             if case .draining = phase, rules.isLeader { return beginGracePeriod(at: now) }
             isLockLost = true
             return beginGracePeriod(at: now)
@@ -100,8 +99,8 @@ extension Supervisor {
     private mutating func receive(_ signal: Signal, at now: ContinuousClock.Instant) -> [Action] {
         let forward = Action.forward(signal.number, to: recipients(of: signal))
         guard signal.number != SIGWINCH else { return needsLock ? [forward] : [] }
-        // Prepare the action that remembers a press of Ctrl-C or Ctrl-\. It is used if no command is running to handle
-        // the signal. This program then ends by killing itself with that signal.
+        // If the user presses Ctrl-C or Ctrl-\ while no command is running, `keep` records the key press. This program
+        // later kills itself with the key's signal.
         let keep: [Action] = signal.isKey ? [.keep(TerminalKey(number: signal.number, missedThisGroup: false))] : []
         received.insert(signal)
         switch phase {
@@ -124,8 +123,8 @@ extension Supervisor {
             return [forward, .check(at: now + Self.noticeDelay)]
         case .draining(_, let remains, _):
             if signal.isKey || Self.stopSignals.contains(signal.number) { stopRequest = signal.number }
-            // The forwarded signal may interrupt the remaining descendants. This program cannot tell whether they still
-            // finish their work, so mark the work as incomplete.
+            // Mark the work as incomplete, because the forwarded signal may interrupt descendants that are still
+            // working.
             if remains != .nothing { cutShortExit = .signal(signal.number) }
             return keep + [forward]
         }
@@ -142,9 +141,8 @@ extension Supervisor {
         return if case .running = phase { .command } else { .orphans }
     }
 
-    /// Returns the terminal key (Ctrl-C or Ctrl-\) that killed the command, if any. A command in the foreground
-    /// receives the key's signal instead of this program. In that case, the key is inferred from the command's exit
-    /// status.
+    /// Returns the key press (Ctrl-C or Ctrl-\) that killed the command, if any. While the command has the terminal,
+    /// this program cannot see key presses, so it infers them from the exit status.
     private func key(thatCaused exit: Exit, hadTerminal: Bool) -> TerminalKey? {
         guard case .signal(let number) = exit, TerminalKey.signals.contains(number) else { return nil }
         let hasSeenKey = received.contains(Signal(number: number, isFromTerminal: true))
@@ -187,8 +185,8 @@ extension Supervisor {
             phase = .done(verdict(for: exit))
             return []
         }
-        // Give descendants `settlingTime` to exit by themselves, which counts as finishing their work. Skip this wait
-        // if `--signal-all` has already signalled them, because their exit may then mean that they were interrupted.
+        // Descendants normally get `settlingTime` to finish their work. Skip that wait if `--signal-all` has signalled
+        // them, because they may then exit with their work unfinished.
         let wereSignalled = rules.signalsAll && stopRequest != nil
         guard wereSignalled || exitTime + Self.settlingTime <= now else { return [] }
         if let stopRequest {
@@ -196,8 +194,8 @@ extension Supervisor {
             return [.terminateOrphans]
         }
         guard rules.isLeader else { return remains == .daemons ? [.terminateOrphans] : [] }
-        // The `--forever` command has exited by itself, but left processes that must be terminated. Report a failure,
-        // with exit code 143 (128 + SIGTERM). Dying of SIGTERM would not do: systemd treats that as a clean stop.
+        // The `--forever` command has exited, and its leftover processes must be terminated. Report that as a failure,
+        // with exit code 143 (128 + SIGTERM). A real death by SIGTERM would look like a clean stop to systemd.
         cutShortExit = .code(ExitCode.signal(SIGTERM))
         return beginGracePeriod(at: now)
     }
@@ -217,8 +215,8 @@ extension Supervisor {
 
     private mutating func dueActions(at now: ContinuousClock.Instant) -> [Action] {
         var actions: [Action] = []
-        // Once the grace period is over, every check sends SIGKILL, including the check that ends the run. If this
-        // program was paused, that last check may be the only chance to send the signal.
+        // Send SIGKILL once the grace period is over, even in the `done` phase. If this program was paused, it may have
+        // reached that phase without ever sending SIGKILL.
         if let killTime, killTime <= now {
             firstKill = firstKill ?? now
             actions.append(.killAll)

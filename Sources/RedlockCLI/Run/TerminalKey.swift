@@ -6,15 +6,14 @@ import RedlockPlatform
 struct TerminalKey: Hashable, Sendable {
     static let signals = [SIGINT, SIGQUIT]
 
-    /// The terminal key (Ctrl-C or Ctrl-\) that killed the command, or was pressed while no command was running.
+    /// The terminal key (Ctrl-C or Ctrl-\) that killed the child process, or was pressed while no child was running.
     ///
-    /// If a key is set, this program ends by killing itself with the key's signal. After a normal exit, the calling
-    /// shell would assume that the key was handled, and would continue its script.
+    /// After such a key press, this program ends by killing itself with the key's signal. If it exited normally, the
+    /// calling shell would assume that the key was handled, and would continue its script.
     @MainThread private(set) static var unhandled: TerminalKey?
 
     let number: Int32
-    /// Whether the terminal sent the signal only to the command's process group, and not to this program's group. This
-    /// happens when the command is in the foreground.
+    /// Whether the signal reached only the child's process group, because the child was in the foreground.
     let missedThisGroup: Bool
 
     /// Remembers this key press, so that the program later kills itself with SIGINT or SIGQUIT instead of exiting

@@ -14,17 +14,17 @@ enum Exit: Hashable, Sendable {
     }
 }
 
-/// The final result of the command's work. Determines the exit status, the outcome in the job record, and whether the
-/// command starts again.
+/// The final result of the child process. Determines this program's exit status, the outcome in the job record, and
+/// whether the child starts again.
 enum Verdict: Hashable, Sendable {
     case succeeded
     case failed(exitCode: Int32)
-    /// The command ended without success after this program had received a signal.
+    /// This program received a signal, and the child process then ended without success.
     case interrupted(Exit)
-    /// The command exited with 0 after a termination signal, so it may have stopped half-way.
+    /// The child process exited with 0 after a termination signal, so it may have stopped half-way.
     case unconfirmed(signal: Int32)
-    /// The command exited with 0, but the work may be incomplete: some of its descendants were still running, and this
-    /// program had to signal them.
+    /// The child process exited with 0, but the work may be incomplete: some of its descendants were still running, and
+    /// this program had to signal them.
     case cutShort(Exit)
     /// The work was stopped because the lock was lost.
     case lost
@@ -49,9 +49,8 @@ enum Verdict: Hashable, Sendable {
         }
     }
 
-    /// Whether the command should be started again. A scheduled run is retried after any failed attempt. A leader
-    /// (`--forever`) is restarted only after a lost lock. Any other exit of a leader must be reported to systemd or
-    /// Kubernetes.
+    /// Whether to start the child process again. A scheduled run restarts after a failure or a lost lock. A leader
+    /// (`--forever`) restarts only after a lost lock, and leaves failures to systemd or Kubernetes.
     func startsAgain(asLeader isLeader: Bool) -> Bool {
         switch self {
         case .lost: true

@@ -10,8 +10,8 @@ struct Attempt: Sendable {
     var number: UInt32 = 0
     /// Each attempt has a new owner ID. Otherwise a delayed release of one attempt could delete the key of the next.
     var ownerID = OwnerID.anonymous
-    /// The instant from which the lease's validity is measured: normally ``askedAt``. If this machine's clock may have
-    /// stopped during the attempt (``ClockGain``), the instant is moved back by the missed time.
+    /// The instant from which the lease's validity is measured: normally ``askedAt``. If the client's monotonic clock
+    /// seems to have paused during the attempt (``ClockGain``), the instant is moved back by the length of the pause.
     var start = Instant.distantPast
     var askedAt = Instant.distantPast
     /// The nodes that may have the key, because they were sent a command that sets it.
@@ -19,7 +19,7 @@ struct Attempt: Sendable {
     var tally = Tally(nodes: 0)
     /// The state of the fencing token; nil for a lock without fencing.
     var fencing: Fencing?
-    /// Whether the attempt can now succeed only with the votes of nodes that have exceeded the node timeout.
+    /// Whether the attempt can now succeed only with late votes, which arrive after the node timeout.
     var isOverdue = false
 
     /// The nodes that are known to have our key. A node stays in this set while we wait for it to accept a higher
@@ -36,10 +36,10 @@ struct Attempt: Sendable {
             refused: isTokenFinal ? tally.refused.union(tally.tooLow) : tally.refused, failed: tally.failed)
     }
 
-    /// Whether to keep waiting for late (timed-out) nodes, because their votes can still complete a quorum.
+    /// Whether to wait beyond the node timeout, because late votes can still complete a quorum.
     ///
-    /// The attempt does not wait if the lock is contended: a majority has answered, and at least one node has refused.
-    /// Otherwise competing clients would block each other, because each client keeps its keys while it waits.
+    /// An attempt does not wait if the lock is contended: a majority has answered, and at least one node has refused.
+    /// It would keep its keys while waiting, and so block the competing attempts.
     func awaitsLateNodes(_ quorum: GrantQuorum) -> Bool {
         let isContended = !tally.refused.isEmpty && quorum.majority.isMet(by: nodesWithKey.union(tally.refused))
         return !tally.late.isEmpty && !isContended && !quorum.isOutOfReach(failed: tally.failed.subtracting(tally.late))

@@ -8,10 +8,11 @@
 // counter sets the key and reports that counter. The attempt then offers a token above that counter to the nodes that
 // have our key: a *raise*.
 
-/// A higher fencing token, offered to the nodes that have our key after the previous token was rejected as too low.
+/// An offer of a higher fencing token. If a token is rejected as too low, the attempt sends this offer to the nodes
+/// that have our key.
 struct TokenRaise: Hashable, Sendable {
     var token: Int64
-    /// The number of this raise within its attempt, starting at 1.
+    /// 1 for the attempt's first offer of a higher token, 2 for the second, and so on.
     var round: UInt32
     var nodes: NodeSet
 }
@@ -22,8 +23,8 @@ struct Fencing: Sendable {
     /// quorum.
     private(set) var token: Int64
     private(set) var highestCounter: Int64 = 0
-    /// The reported fencing counters that are too large, or almost too large, to be timestamps. Such a counter may be
-    /// corrupt, so it is kept for comparison with the counters of other nodes.
+    /// The fencing counters that are near or above ``Limits/fencingProposal``. They may be corrupt, so they are kept
+    /// for comparison with other nodes' counters.
     private var hugeCounters: [(node: Int, counter: Int64)] = []
     private(set) var raises: UInt32 = 0
     private(set) var nodesWithKey = NodeSet()
@@ -44,8 +45,8 @@ struct Fencing: Sendable {
             highestCounter = max(highestCounter, counter)
             if Limits.isNearClocksEnd(counter) { countConfirmedCounters(in: &tally, policy: policy) }
         case .heldByAnother, .missing, .failed(.quarantined), .failed(.implausibleCounter):
-            // Treat the node as lacking our key. A quarantined node, or a node with an implausible counter, may in fact
-            // have the key, but its vote must be ignored.
+            // A quarantined node, or a node with an implausible counter, may have our key. But its vote must not count,
+            // so treat it like a node without the key.
             nodesWithKey.remove(node)
         case .pending, .notAsked, .failed:
             break
@@ -76,8 +77,8 @@ struct Fencing: Sendable {
 
 // MARK: - Implausible counters
 
-// Reported counters are checked for plausibility, because one corrupt node could report the highest possible counter. A
-// raise would copy that counter to all nodes, and no higher token would be left.
+// One corrupt node could report the highest possible counter. The client would copy that counter to all nodes, and no
+// higher token would be left. So reported counters are checked for plausibility.
 
 extension Fencing {
     /// Records a node's fencing counter, and returns whether the counter is plausible. An implausible counter can still
@@ -97,8 +98,8 @@ extension Fencing {
             number: counter, proposed: token, isConfirmed: policy.quorum.isOutOfReach(without: witnesses))
     }
 
-    /// Counts the votes that were rejected for a suspiciously large fencing counter, if enough other nodes have since
-    /// reported a similar counter.
+    /// Reconsiders the votes that failed because of an implausible fencing counter. If a node's counter has since
+    /// become plausible, its vote changes to `fencingTokenTooLow`.
     private mutating func countConfirmedCounters(in tally: inout Tally, policy: Policy) {
         for (node, counter) in hugeCounters {
             guard tally[node] == .failed(.implausibleCounter(counter)), isPlausible(counter, policy: policy) else {
@@ -115,16 +116,16 @@ extension Rules {
     /// Whether a node's fencing counter is plausible, rather than corrupt. An implausible counter makes the node's vote
     /// fail.
     ///
-    /// Tokens start as timestamps. Above the largest timestamp, a counter grows by only one with each grant. So a
-    /// counter is plausible in three cases:
+    /// Clients propose timestamps as tokens, up to ``Limits/fencingProposal``. Above that limit, each grant adds only
+    /// one. So a counter is plausible in three cases:
     ///
     /// - The counter is in the range of timestamps. The current time is not checked, because a client with a wrong
     ///   clock must be able to lock.
     /// - The counter is at most slightly above this client's proposal.
     /// - Enough other nodes confirm the counter.
     ///
-    /// A fixed upper bound would not be enough. One corrupt node could report a counter just below the bound. A raise
-    /// would copy that counter to the other nodes, and the tokens would soon run out.
+    /// A fixed upper bound would not be enough. One corrupt node could report a counter just below the bound. The
+    /// client would copy that counter to the other nodes, and the tokens would soon run out.
     ///
     /// - Parameters:
     ///   - proposed: The token that this client currently proposes.
@@ -134,8 +135,8 @@ extension Rules {
         number <= Limits.fencingProposal || number - Limits.fencingCountersMissed <= proposed || isConfirmed
     }
 
-    /// Returns the highest of the nodes' fencing counters, ignoring counters that look corrupt. A counter that is too
-    /// large to be a timestamp counts only if more than `spare` nodes report a similar or higher value.
+    /// Returns the highest fencing counter that does not look corrupt. A counter above ``Limits/fencingProposal`` is
+    /// trusted only if more than `spare` nodes report a similar or higher value.
     package static func highestPlausible(among numbers: [Int64], spare: Int) -> Int64 {
         numbers.filter { number in
             let witnesses = numbers.count { $0 >= number - Limits.fencingCountersMissed }

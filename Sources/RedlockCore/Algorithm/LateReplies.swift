@@ -7,7 +7,8 @@
 // Waiting is safe: validity is measured from before the first command, so a late answer never makes a lease end later.
 
 extension Rules {
-    /// Returns the late-reply timeout: how long a caller waits for nodes that have timed out.
+    /// Returns the late-reply timeout. A node that misses the node timeout may still reply, and this second timeout
+    /// limits the wait for that reply.
     ///
     /// The result is six times the node timeout, capped at the default quarantine (3 s), because an attempt must not
     /// last longer than a quarantine. A node timeout above 3 s is returned unchanged.

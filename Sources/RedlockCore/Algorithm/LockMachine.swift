@@ -80,7 +80,8 @@ extension LockMachine {
     /// The instant at which the attempt expires if it has not succeeded.
     func attemptDeadline(_ policy: Policy) -> Instant { terms.attemptEnd(start: attempt.start, policy: policy) }
 
-    /// The instant at which the attempt stops waiting for late (timed-out) nodes.
+    /// The instant at which the attempt gives up on slow nodes. Until then, a reply counts even if it arrives after the
+    /// node timeout.
     func lateReplyDeadline(_ policy: Policy) -> Instant {
         attempt.isOverdue ? attempt.askedAt + policy.lateReplyTimeout : .distantFuture
     }
@@ -115,8 +116,8 @@ extension LockMachine {
         return decideAttempt(by: quorum, at: context)
     }
 
-    /// Records the fencing counter that a node has reported. Returns false if the counter is implausible, which fails
-    /// the node's vote.
+    /// Records the fencing counter that a node has reported. Returns false if the counter is implausible. The node's
+    /// vote then counts as failed.
     mutating func recordCounter(_ counter: Int64, from node: Int, policy: Policy) -> Bool {
         attempt.fencing?.recordCounter(counter, from: node, policy: policy) ?? true
     }
@@ -150,7 +151,7 @@ extension LockMachine {
     /// The result of a vote on a renewal. After `renewed` or `failed`, call ``beginPendingRenewal(at:)``.
     enum RenewalAction: Sendable {
         case wait
-        /// The lease is valid for longer.
+        /// The renewal succeeded.
         case renewed(Renewal)
         /// The renewal failed, and the validity is unchanged. An automatic renewal is retried while the lease is valid.
         case failed(Renewal, ExtensionRefusal.Reason)
@@ -222,8 +223,9 @@ extension LockMachine {
 
     private mutating func decideRenewal(at context: inout Context) -> RenewalAction {
         guard let renewal = lease.renewal else { return .wait }
-        // A renewal normally waits for nodes that have timed out. Do not wait if this machine's clock may have stopped
-        // (``ClockGain``): the lease may have expired unnoticed, and the holder must find out quickly.
+        // A renewal normally gives slow nodes extra time after the node timeout. Skip that extra time if the client's
+        // clock may have stopped (``ClockGain``): the lease may have expired unnoticed, and the holder must find out
+        // quickly.
         guard let outcome = renewal.outcome(context.policy.quorum, waitsForLateNodes: lease.clockGain == nil) else {
             lease.planRetryOfFailedNodes(at: context.now)
             return .wait
@@ -243,8 +245,8 @@ extension LockMachine {
             lose(.clockGained)
             return .lost(renewal, .clockGained)
         case .noQuorum:
-            // Clear the record of a possible clock stop (``ClockGain``), even though the renewal failed. This is safe,
-            // because the missed time has already been subtracted from the validity.
+            // The client's clock may have stopped for a while (``ClockGain``). That time has already been subtracted
+            // from the validity, so `clockGain` can be cleared even though the renewal failed.
             lease.clockGain = nil
             lease.planRetry(at: &context)
             return .failed(renewal, .notExtended)
@@ -269,12 +271,12 @@ extension LockMachine {
     /// Schedules one extra renewal, even for a lease without automatic renewal.
     mutating func planExtraRenewal(at instant: Instant) { lease.extraRenewal = instant }
 
-    /// Cancels the current and the pending renewal, and returns the callers that wait for them. Call this method
-    /// whenever the lease is lost, released or detached.
+    /// Cancels the renewal in progress and any renewal queued behind it. Returns their waiting callers. Call this
+    /// method whenever the lease is lost, released or detached.
     mutating func cancelRenewals() -> [ExtensionID] { lease.cancelRenewals() }
 
-    /// Shortens the validity of the attempt or the lease by `gain`: the time for which this machine's clock may have
-    /// been stopped, for example in a paused VM (see ``ClockGain``).
+    /// Shortens the validity of the attempt or the lease by `gain`: the time for which the client's clock may have been
+    /// stopped, for example in a paused VM (see ``ClockGain``).
     ///
     /// - Returns: The instant until which the holder may still rely on the lease; nil if there is no valid lease.
     mutating func recordClockGain(_ gain: Nanoseconds, at context: borrowing Context) -> Instant? {

@@ -9,14 +9,14 @@
 /// 2. **Quorum** (Quorum.swift). Decide as soon as more than half have granted, or no longer can. A slow minority costs
 ///    no time.
 /// 3. **Validity** (Validity.swift). The lease ends one TTL after the time of step 1, less an allowance for clock
-///    drift. If that is over already, the attempt has failed.
+///    drift. If that end has already passed, the attempt has failed.
 /// 4. **Release** (Release.swift). After a failed attempt, and at the end of a lease, delete the key on every node that
 ///    was asked, if it still has our owner ID.
 /// 5. **Renew** (Renew.swift). While the lease is valid, raise the expiry on a quorum. Steps 2 and 3 apply again. If
 ///    that fails, the holder is told before the validity ends.
 ///
-/// A holder that is paused can outlive any lease. **Fencing** (Fencing.swift) gives each lease a rising number, by
-/// which the protected resource refuses a late write.
+/// A holder that is paused can outlive any lease. **Fencing** (Fencing.swift) gives each lease a higher number than the
+/// last, so the protected resource can refuse a former holder's write.
 ///
 /// ``LockMachine`` takes one lock through these steps: events go in, and actions come out. A ``Context`` supplies the
 /// time, random numbers and the settings (``Policy``). A ``Tally`` has the votes of one round, as sets of nodes.
@@ -25,9 +25,10 @@
 ///
 /// - Sessions: ``LockSession`` feeds the machine, and carries out its actions. Votes on an earlier attempt do not reach
 ///   the machine. Semaphores and the minimum hold time are here too.
-/// - Nodes: connections, and in Trust, which votes count. A node that may have lost locks is first in *quarantine*: it
-///   grants nothing, and holders *reclaim* their keys by setting them again. Then it is *recovering*: its grant counts
-///   only if all nodes that answer grant, and for a job (see ``Workload``) only if all nodes do.
+/// - Nodes: the connections. The subfolder Trust decides which votes count. A node that may have lost locks is first in
+///   *quarantine*: it grants nothing, and holders *reclaim* their keys by setting them again. Then the node is
+///   *recovering*: its grant counts only if every responding node grants too. For a job (see ``Workload``), that grant
+///   counts only if all nodes grant.
 /// - Lease: how a holder keeps its keys, and learns early that it is losing them.
 /// - Queueing: when the next attempt begins.
 /// - Contract: the commands and answers that every transport implements.

@@ -68,13 +68,12 @@ package struct Quorum: Hashable, Sendable {
 /// Decides whether a set of grants wins an attempt. While a node is recovering from data loss, a majority may not be
 /// enough.
 ///
-/// A recovering node may have forgotten a client that still holds the lock, but could not reclaim its key. That
-/// holder's key may survive on only one other node, so a single refusal must be able to block (*veto*) the attempt. The
-/// rule: *if a majority depends on a recovering node, every node that answers must grant. A job needs the grants of all
-/// nodes.*
+/// A recovering node may have lost the key of a client that still holds the lock. That key may survive on only one
+/// other node, so a single refusal must be able to block (*veto*) the attempt. The rule: *if a majority depends on a
+/// recovering node, all other nodes must grant too.*
 ///
-/// An ordinary request ignores nodes that are unreachable, failing or quarantined. Otherwise a rolling restart with one
-/// node down would stop the service.
+/// Ordinary requests, unlike jobs, exempt nodes that are unreachable, failing or quarantined. Otherwise a rolling
+/// restart with one node down would stop the service.
 ///
 /// For example, node 1 of 3 is down, and node 2 restarts at 0 s. Nodes 2 and 3 can grant an ordinary request at 3 s,
 /// when node 2's quarantine ends. A job must wait until 36 s, when node 2's recovery ends.
@@ -83,11 +82,10 @@ struct GrantQuorum: Sendable {
     /// The nodes that have a vote.
     let voters: NodeSet
     var recovering = NodeSet()
-    /// The nodes that an attempt cannot ignore, even if their votes fail. A grant from a node that is recovering from
-    /// data loss counts only if all of these nodes grant too.
+    /// A recovering node's grant counts only if all of these nodes grant too. A failed vote does not exempt them.
     ///
-    /// For a job, the set has all nodes. For an ordinary request, it has only the nodes that have just timed out (see
-    /// ``VetoTimeout``).
+    /// For a job, the set has all nodes. For an ordinary request, it has only the nodes that timed out before they had
+    /// a fair chance to refuse (see ``VetoTimeout``).
     var required = NodeSet()
     /// The nodes that have not been confirmed as the primary recently (``PrimaryCheck``). A failover may have replaced
     /// them with a new primary that already grants locks.

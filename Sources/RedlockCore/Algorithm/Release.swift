@@ -1,8 +1,8 @@
 // Deleting the keys, after a failed attempt and at the end of a lease.
 //
-// The rule: *release on every node that was asked, and only where the key has our owner ID.* That includes nodes that
-// refused or never answered, because a reply may be lost although the key was set. A release follows its SET on the
-// same connection, so it cannot overtake the SET. A key that no release reaches expires with its TTL.
+// The rule: *send the release to every node that was asked. A node deletes the key only if it has our owner ID.* Even
+// nodes that refused or never answered get the release, because a reply may be lost although the key was set. A release
+// follows its SET on the same connection, so it cannot overtake the SET. An unreleased key expires with its TTL.
 
 /// The votes on the release of a lease. The votes also show whether the holder still had the lock at the time of the
 /// release.
@@ -25,7 +25,7 @@ struct Release: Sendable {
         self.lateReplyDeadline = lateReplyDeadline
     }
 
-    /// The instant at which the holder stops waiting for late (timed-out) nodes.
+    /// The time at which the holder stops waiting for replies from the ``late`` nodes.
     var deadline: Instant { late.isEmpty ? .distantFuture : lateReplyDeadline }
 
     /// Records a node's vote, replacing any earlier vote of that node.
@@ -47,9 +47,8 @@ struct Release: Sendable {
     func showsLoss(_ quorum: Quorum) -> Bool { quorum.isMetInOneList(by: unprotected) }
 
     func isDecided(_ policy: Policy) -> Bool {
-        // Look for a quorum that shows that we held the lock until the release. Leave out the `unprotected` nodes,
-        // which lacked our key and could have granted the lock to another client. If the lease was already reported as
-        // lost, there is nothing to prove, so those nodes count too.
+        // A quorum must prove that we held the lock until the release, unless the lease was already reported as lost.
+        // The `unprotected` nodes are no proof, because they could have granted the lock to another client.
         let conclusive = followsLoss ? confirmed : confirmed.subtracting(unprotected)
         if policy.quorum.isMet(by: conclusive) || showsLoss(policy.quorum) { return true }
         let dependsOnLateNodes = !policy.quorum.isMet(by: confirmed) && policy.quorum.isMet(by: confirmed.union(late))

@@ -1,12 +1,12 @@
 // Renewing a lease, so that it outlives its first TTL.
 //
-// A long TTL would block everybody after a crash, so a holder uses a short TTL and renews it. The rule: *a renewal
-// raises the expiry where the key has our owner ID, and counts only if a quorum did so while the lease was valid.* The
-// new validity is computed as for an attempt. Only one renewal is in progress at a time. If no renewal succeeds, the
-// lease is reported as lost before its validity ends.
+// A long TTL would block everybody after a crash, so a holder uses a short TTL and renews it. The rule: *a node extends
+// the key only if the key has our owner ID. A renewal needs a quorum before the lease expires.* The new validity is
+// computed as for an attempt. Only one renewal is in progress at a time. If no renewal succeeds, the lease is reported
+// as lost before its validity ends.
 //
-// A renewal stays open for as long as late nodes can complete its quorum. The renewal is not sent again to a late
-// node. Nodes that have failed for another reason are retried, without waiting for the late nodes.
+// A *late* node has missed the node timeout, but may still reply. A renewal waits for late nodes as long as their votes
+// can complete its quorum. Meanwhile, it retries only the nodes that have failed for another reason.
 
 /// One round of commands that asks all nodes to extend the key's expiry.
 struct Renewal: Sendable {
@@ -52,8 +52,8 @@ extension Rules {
     /// The time between two regular renewals: a third of the TTL, and 5 s at most.
     package static func renewalInterval(ttl: Nanoseconds) -> Nanoseconds { min(ttl / 3, Limits.renewalInterval) }
 
-    /// The base time from which the delays of renewal retries and key repairs are computed: the TTL, capped at 15 s.
-    /// The cap keeps retries frequent for a long TTL.
+    /// The TTL, capped at 15 s. The delays before retrying a renewal or restoring a key scale with this value. The cap
+    /// keeps retries frequent for a long TTL.
     static func retryScale(ttl: Nanoseconds) -> Nanoseconds { min(ttl, Limits.renewalInterval * 3) }
 }
 
@@ -74,7 +74,7 @@ struct HeldLease: Sendable {
     /// The next renewal, if one was requested while another was in progress. Several requests are merged into one
     /// renewal, which uses the longest requested TTL.
     private var pending: (ttl: Nanoseconds, callers: [ExtensionID])?
-    /// The instant at which the callers of `extend` stop waiting for late (timed-out) nodes.
+    /// The instant at which the callers of `extend` stop waiting for replies from slow nodes.
     private var lateReplyDeadline = Instant.distantFuture
     var nextRenewal = Instant.distantFuture
     var extraRenewal = Instant.distantFuture
@@ -113,8 +113,8 @@ struct HeldLease: Sendable {
         wantsRenewal ? start + Rules.renewalInterval(ttl: ttl) : .distantFuture
     }
 
-    /// The TTL to send in an unscheduled renewal that only checks or restores the keys. A lease without automatic
-    /// renewal must not be prolonged, so it uses the keys' remaining TTL.
+    /// The TTL for an extra renewal, which checks or restores the keys. If automatic renewal is off, the result is the
+    /// keys' remaining TTL, so that the lease is not prolonged.
     func extraRenewalTTL(at now: Instant) -> Nanoseconds { max(keysExpireAt - now, autoRenew ? ttl : .zero) }
 
     // MARK: Beginning a renewal
@@ -180,9 +180,8 @@ struct HeldLease: Sendable {
         keysExpireAt = max(keysExpireAt, renewal.start + renewal.ttl)
         isFailing = false
         clockGain = nil
-        // Schedule the next renewal one interval after the start of this renewal. If this renewal used a shorter TTL
-        // than the lease's own, the keys may expire sooner than usual. In that case, schedule the next renewal earlier
-        // too.
+        // The next renewal is due one interval after this renewal started. A renewal with an unusually short TTL can
+        // make the next one due earlier.
         nextRenewal = regularRenewal(after: min(renewal.start, keysExpireAt - ttl))
     }
 
@@ -192,7 +191,7 @@ struct HeldLease: Sendable {
         nextRenewal = context.now + retryDelay + Nanoseconds(upTo: retryDelay, random: context.random())
     }
 
-    /// Removes and returns the callers of the current and the pending renewal.
+    /// Removes and returns all calls of `extend` that wait for a renewal.
     mutating func takeCallers() -> [ExtensionID] {
         let callers = (renewal?.callers ?? []) + (pending?.callers ?? [])
         renewal?.callers = []
@@ -201,16 +200,16 @@ struct HeldLease: Sendable {
         return callers
     }
 
-    /// Cancels the current and the pending renewal, and returns their callers.
+    /// Cancels the renewal in progress and the next requested one. Returns their `extend` calls.
     mutating func cancelRenewals() -> [ExtensionID] {
         (renewal.take()?.callers ?? []) + (pending.take()?.callers ?? [])
     }
 
-    /// Shortens the validity by the time for which this machine's clock may have been stopped (``ClockGain``), and
-    /// begins a new renewal. Any renewal in progress is replaced, because its votes may be stale.
+    /// Shortens the validity by `gain`, the time that the client's clock may have missed (``ClockGain``). Begins a new
+    /// renewal in place of any current one, whose votes may be stale.
     ///
-    /// If no validity would be left, nothing is subtracted, because an expired lease cannot be renewed. Instead, the
-    /// outcome of the new renewal decides whether the lease is lost.
+    /// If `gain` would use up the validity, `validUntil` stays unchanged, because an expired lease cannot be renewed.
+    /// The new renewal then decides whether the lease is lost.
     ///
     /// - Returns: The instant until which the holder may rely on the lease; the current time if no validity is left.
     mutating func subtract(_ gain: Nanoseconds, at context: borrowing Context) -> Instant {

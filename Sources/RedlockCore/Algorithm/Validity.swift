@@ -5,7 +5,7 @@
 // Every key was set after that start, so every key outlasts the lease. No two clocks have to show the same time.
 
 extension Rules {
-    /// Returns the instant at which the validity of a grant or a renewal ends.
+    /// Returns the instant until which a granted or renewed lease is valid.
     ///
     /// - Parameter start: The instant before the first command was sent. Never pass the instant at which the quorum was
     ///   reached.
@@ -59,9 +59,8 @@ struct LockTerms: Sendable {
 extension HeldLease {
     /// The instant at which the lease is reported as lost unless it is renewed.
     ///
-    /// The loss is reported before the validity ends, so that the holder can stop in time. The margin is a tenth of the
-    /// lease's length by default, and half at most. That length is the TTL or the maximum hold time, whichever is
-    /// shorter.
+    /// The loss is reported before the validity ends, so that the holder can stop in time. The margin is TTL / 10 by
+    /// default, and at most TTL / 2. If the maximum hold time is shorter than the TTL, that time replaces the TTL.
     func lossInstant(_ policy: Policy) -> Instant {
         let length = min(ttl, maximumHoldEnd - start)
         return validUntil - min(policy.lossMargin ?? length / 10, length / 2)
@@ -76,11 +75,11 @@ extension HeldLease {
     }
 }
 
-/// Time that this machine's clock may have missed since a quorum last granted or renewed the lease.
+/// The amount of time that may have passed unnoticed since a quorum last granted or renewed the lease.
 ///
-/// A virtual machine can be stopped together with its clocks, so a lease can expire unnoticed. The only sign is that
-/// the wall clock later jumps forward when it is corrected: it *gains* on the monotonic clock. The rule: *count the
-/// gain as elapsed time, and renew at once.*
+/// A virtual machine can be stopped together with its clocks, so a lease can expire unnoticed. The only sign comes
+/// later, when the wall clock is corrected and jumps forward. That jump is the *gain*. The rule: *count the gain as
+/// elapsed time, and renew at once.*
 ///
 /// If no validity is left, the holder must not rely on the lease until the renewal succeeds. A successful renewal shows
 /// that a quorum still has our key, so nobody else has had the lock.

@@ -11,8 +11,7 @@ package enum Vote: Hashable, Sendable {
     case heldByAnother
     /// The key does not exist. An acquire command never gets this vote.
     case missing
-    /// The node was not asked, because another request of this process holds the resource or is ahead in the local
-    /// queue.
+    /// The node was not asked, because another request of this process holds the resource or is ahead in line for it.
     case notAsked
     /// The node gave no usable answer. The command may or may not have been applied.
     case failed(Failure)
@@ -74,7 +73,7 @@ package struct Tally: Sendable {
     /// The nodes that refused, because the key is missing or has another owner ID.
     package private(set) var refused = NodeSet()
     package private(set) var failed = NodeSet()
-    /// Nodes that granted, but did not accept the fencing token.
+    /// The nodes that have set our key, but rejected the fencing token as too low.
     package private(set) var tooLow = NodeSet()
 
     package init(nodes: Int) {

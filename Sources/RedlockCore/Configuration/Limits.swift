@@ -10,9 +10,8 @@ package enum Limits {
     /// The maximum number of concurrent readers of one resource. A node rejects further readers with an error.
     package static let readers = 100_000
 
-    /// The maximum number of entries in the wait queue of one resource. A process adds an entry only for its first
-    /// waiting request. A request that finds the queue full gets no entry. Such requests wait behind all entries, in no
-    /// particular order.
+    /// The maximum number of entries in a resource's wait queue on a node. Each waiting process has one entry. Further
+    /// processes wait outside the queue, in no particular order.
     package static let waiters = 4_096
 
     /// The margin that is added to the lifetime of a wait queue entry. The base lifetime is twice
@@ -23,12 +22,11 @@ package enum Limits {
     /// After that, the nodes are reported as unavailable.
     package static let splitVotes: UInt8 = 10
 
-    /// The maximum number of waiters that a request may overtake in a wait queue. Only readers and semaphore requests
-    /// can overtake, and they overtake only waiters with which they can share the lock.
+    /// The maximum number of waiters that a reader or a semaphore request may overtake in a wait queue. A request
+    /// overtakes only waiters with which it can share the lock.
     package static let passedWaiters = 64
 
-    /// The maximum numbers of shared holders (readers or permit holders) and of waiters that a node lists in a
-    /// ``KeyReport``.
+    /// The maximum lengths of the holder list and the waiter list in a ``KeyReport``.
     package static let reportedHolders = 256
     package static let reportedWaiters = 64
 
@@ -57,24 +55,24 @@ package enum Limits {
     /// The minimum to which the ``InFlightLimit`` of an overloaded node is lowered, in commands.
     static let lowestInFlightLimit = 4
 
-    /// The minimum timeout of an attempt that waits for busy nodes (in the ``Backlog``), as a multiple of the node
-    /// timeout. The minimum applies even if the request's deadline passes sooner.
+    /// The minimum time that an attempt is allowed to wait for busy nodes in the ``Backlog``, as a multiple of the node
+    /// timeout. The attempt gets this time even if the request's deadline passes sooner.
     package static let timeoutsInBacklog: Int64 = 4
 
     /// The number of time slots into which a renewal interval is divided. The first renewals of many leases are spread
     /// over these slots, and renewals in the same slot are sent in one write.
     package static let renewalInstants: Int64 = 64
 
-    /// The threshold for a delay between creating a command and writing it to the connection. After a delay this long,
-    /// the command's timeout restarts, so that the node is not blamed for time lost in the client.
+    /// The send delay at which a command's timeout restarts, so that the node is not blamed for a slow client. The
+    /// delay runs from the command's creation to the socket write.
     package static let lateWrite = Nanoseconds.milliseconds(1)
 
-    /// The maximum number of repairs after a lease is granted, and again after each successful renewal. A repair sets
-    /// the lease's key on a node that lacks it.
+    /// The maximum number of repairs per grant or successful renewal. A repair sets the lease's key on a node that
+    /// lacks it.
     package static let repairsPerRound = 8
 
-    /// A node with more pending commands than this is sent no repairs (commands that restore a missing key), because
-    /// its other commands are more urgent.
+    /// The number of pending commands above which the client stops restoring missing keys on a node. The node's other
+    /// commands are more urgent than these repairs.
     package static let commandsBeforeRepairs = 1_024
 
     /// The maximum number of concurrent sessions in one engine: waiting, held or being released.
@@ -137,16 +135,15 @@ package enum Limits {
     /// each restart creates a new run ID, and an old run ID never returns.
     package static let recentServers = 8
 
-    /// If the engine is called at least this long after its deadline, it assumes that the process was paused. A lower
-    /// threshold would report false pauses, because timers fire up to 44 ms late even on an idle machine.
+    /// If a timer is this late, the engine assumes that the process was paused. A lower threshold would report false
+    /// pauses, because timers fire up to 44 ms late even on an idle host.
     package static let shortestPause = Nanoseconds.milliseconds(50)
 
-    /// The number of pauses of this process that an engine remembers. If a lease spans more pauses, only the latest are
-    /// reported.
+    /// The maximum number of process pauses that an engine remembers. The oldest pause is dropped first.
     package static let keptPauses = 8
 
-    /// The maximum number of timer handler calls for each session or node, each time that the engine's timer fires. A
-    /// node gets one more call for each pending command.
+    /// The maximum number of handler calls per session or node, each time the engine's timer fires. A node gets one
+    /// more call for each pending command.
     ///
     /// The limit prevents an endless loop if a deadline never advances. Remaining work is done when the timer next
     /// fires.
@@ -156,8 +153,8 @@ package enum Limits {
     /// then backs off and reports the problem; see ``ProgressWatch``.
     package static let idleTimers = 16
 
-    /// The initial and the maximum backoff of the timer while the engine is stuck. The backoff doubles each time. The
-    /// maximum of 10 ms is long enough to use little CPU, and short enough to barely delay the timers of other locks.
+    /// The first and the longest delay of a timer that keeps firing without progress. The delay doubles each time. At
+    /// 10 ms, the engine uses little CPU and barely delays the timers of other locks.
     package static let firstIdleDelay = Nanoseconds.milliseconds(1)
     package static let longestIdleDelay = Nanoseconds.milliseconds(10)
 
@@ -168,24 +165,23 @@ package enum Limits {
 extension Limits {
     /// The highest fencing token, 2^52 + 2^51. Clients never propose a higher token, and nodes never store one.
     ///
-    /// Timestamps use the tokens up to 2^52. Above that, tokens go up by one with each grant. The remaining 2^51 tokens
-    /// last 71 years at a million grants of one resource per second. The limit is below 2^53, so that Lua, JSON and
-    /// JavaScript keep every digit.
+    /// Tokens up to 2^52 come from timestamps. Above that, tokens go up by one with each grant. The remaining 2^51
+    /// tokens last 71 years at a million grants of one resource per second. The limit is below 2^53, so that Lua, JSON
+    /// and JavaScript keep every digit.
     package static let highestFencingToken: Int64 = (1 << 52) + (1 << 51)
 
-    /// The highest fencing token that is taken from a clock: 2^52 µs, the year 2112. A later time is capped at this
-    /// value, so that one broken clock cannot use up all tokens. Above this value, tokens go up by one with each grant.
+    /// The highest fencing token that a timestamp can produce: 2^52 µs, the year 2112. This cap keeps one broken clock
+    /// from using up all tokens. Above the cap, tokens go up by one with each grant.
     package static let fencingProposal: Int64 = 1 << 52
 
-    /// The tolerance for comparing the fencing counters of different nodes, which differ when a node misses grants.
+    /// The amount by which a node's fencing counter may lag because the node has missed grants.
     ///
-    /// The comparison applies only to a counter above ``fencingProposal``. If that counter exceeds the others by more
-    /// than this tolerance, it is rejected as implausible, even if it is correct.
+    /// A counter above ``fencingProposal`` may be corrupt. It is confirmed if every possible quorum includes a node
+    /// whose counter is at most this much lower.
     package static let fencingCountersMissed: Int64 = 65_536
 
-    /// Whether a fencing counter is high enough to be compared with those of other nodes. A counter above the largest
-    /// timestamp (``fencingProposal``) is suspect until other nodes report similar values. Counters slightly below that
-    /// timestamp are included, because they can confirm a suspect counter.
+    /// Whether a fencing counter is near or above ``fencingProposal``, the highest token that a timestamp can produce.
+    /// Such counters are compared across nodes to detect corruption.
     static func isNearClocksEnd(_ counter: Int64) -> Bool { counter > fencingProposal - fencingCountersMissed }
 
     /// The maximum number of times that one attempt raises its fencing token. One raise is enough unless a node answers

@@ -5,7 +5,7 @@
 package final class Policy: Sendable {
     // MARK: Nodes
 
-    /// The capabilities of each node's store. A node that is in both the old and the new node list appears only once.
+    /// The capabilities of each node's store, by node index.
     let stores: [Capabilities]
     let nodeCount: Int
     package let quorum: Quorum
@@ -19,13 +19,13 @@ package final class Policy: Sendable {
     /// The timeout of one command on one node. It is the configured node timeout, multiplied by the number of round
     /// trips that the slowest store needs. A node that exceeds this timeout is called *late*.
     package let nodeTimeout: Nanoseconds
-    /// The time for which a caller waits for replies from nodes that have exceeded ``nodeTimeout``: 3 s by default.
+    /// The longest wait for a late reply: 3 s by default. A reply that arrives after ``nodeTimeout`` can still count.
     package let lateReplyTimeout: Nanoseconds
-    /// The response time above which a node is considered overloaded: 2 s by default. For SQL servers and etcd it is as
-    /// long as ``lateReplyTimeout``, because a command there must wait for the previous transaction.
+    /// The response time above which a node is considered overloaded: 2 s by default. It is longer with SQL or etcd
+    /// nodes, whose commands wait for the previous transaction.
     let overloadDelay: Nanoseconds
-    /// The time for which a request or a shutdown waits for unavailable nodes: one dial timeout plus the late-reply
-    /// timeout, 5 s by default.
+    /// The time for which a request or a shutdown waits for unavailable nodes: 5 s by default. That is enough to
+    /// connect once and receive a late reply.
     package let quorumWait: Nanoseconds
     /// Requests stop waiting for a node once it has been down for this long: 10 s by default.
     let outageWindow: Nanoseconds
@@ -46,9 +46,8 @@ package final class Policy: Sendable {
     /// (``PrimaryCheck``): 0.5 s by default.
     let dialSpacing: Nanoseconds
     package let longestAttempt: Nanoseconds
-    /// The extra time that a node gets to answer while any node is recovering from data loss. During a recovery, a
-    /// single refusal can block the lock, so a slow node must not time out too soon; see ``VetoTimeout``. The value is
-    /// zero unless ``nodeTimeout`` is shorter than its default.
+    /// The time that is added to ``nodeTimeout`` while any node is recovering from data loss; see ``VetoTimeout``. Zero
+    /// unless ``nodeTimeout`` is shorter than its default.
     let vetoAllowance: Nanoseconds
 
     // MARK: Settings that apply unchanged
@@ -106,8 +105,8 @@ package final class Policy: Sendable {
 
     /// The time for which a node's connection must be silent before a new connection replaces it: 1 s by default.
     ///
-    /// MySQL and etcd get the whole late-reply timeout, because a slow commit can block a healthy connection to these
-    /// servers.
+    /// For MySQL and etcd, the time is at least ``lateReplyTimeout``, because a slow commit can block a healthy
+    /// connection.
     func silenceBeforeReplacement(of node: Int) -> Nanoseconds {
         max(max(nodeTimeout * 2, probeInterval), stores[node].isPipelined ? .zero : lateReplyTimeout)
     }

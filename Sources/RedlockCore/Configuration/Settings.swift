@@ -14,8 +14,8 @@ package struct Settings: Sendable {
     /// Whether to quarantine a node that may have lost locks. A quarantined node grants no new locks; see
     /// ``DataLossTracker``.
     package var quarantines = true
-    /// The durations of the two phases that follow a node's data loss: quarantine and recovery. ``ServerNames`` also
-    /// remembers a node's former servers for the recovery duration, even if ``quarantines`` is false.
+    /// The durations of the quarantine and the recovery after a node's data loss. ``ServerNames`` uses the recovery
+    /// duration even if ``quarantines`` is false.
     package var quarantineTimes = QuarantineTimes.standard
     /// Whether to watch the wall clocks of the nodes and of this machine for forward jumps.
     package var watchesClocks = true
@@ -26,8 +26,7 @@ package struct Settings: Sendable {
     /// The delay after which a waiter retries if it receives no notification. The actual delay is between 1 and 1.5
     /// times this value.
     package var fallbackDelay = Nanoseconds.seconds(1)
-    /// The advance warning of a loss: the holder is told to stop this long before its lease expires. Nil for a tenth of
-    /// the TTL.
+    /// The holder is told to stop when this much of its lease is left, at most TTL / 2. Nil means TTL / 10.
     package var lossMargin: Nanoseconds?
     /// The initial and the maximum ``InFlightLimit`` of a node, in commands. Only tests and the simulator change this
     /// setting.

@@ -15,9 +15,9 @@ package enum Answer: Hashable, Sendable {
         Blocker = .holder, remaining: Nanoseconds? = nil, owner: OwnerID = .anonymous, ahead: Int = 0)
     /// The node does not have our key.
     case missing
-    /// A repair found the key missing, and has set it.
+    /// The key was missing, and a `repair` command has set it again.
     case repaired
-    /// The key was ours, and is deleted.
+    /// The node has deleted our key.
     case released
     indirect case failed(NodeError)
 
@@ -70,11 +70,11 @@ package struct NodeError: Error, Hashable, Sendable {
         case denied
         /// The server rejects writes, because it is a replica.
         case replica
-        /// The command must be resent with the source of its script (``Command/ScriptMode/source``), usually because
-        /// the server has not cached the script.
+        /// The engine must resend the command with its script's source (``Command/ScriptMode/source``). Usually the
+        /// server has not cached the script.
         ///
-        /// The Redis transport also returns this error to have one command of a batch resent on its own: a command that
-        /// includes its script's source is never batched.
+        /// Such a resend is never batched, so the Redis transport also uses this error to take a command out of a
+        /// batch.
         case unknownScript
         /// The server's reply is not valid for the command.
         case invalid

@@ -15,8 +15,8 @@ package struct Capabilities: Hashable, Sendable {
     package var isPipelined = true
     /// Whether an old primary can keep accepting writes after a failover has replaced it.
     package var canBeDeposed = true
-    /// Whether every new connection is set up to run lock commands. False for PostgreSQL, where that setup is
-    /// expensive: an extra connection to an already connected node only checks which server answers.
+    /// Whether a connection that was opened for a ``PrimaryCheck`` can also run lock commands. False for PostgreSQL,
+    /// where such a connection skips the expensive setup that lock commands need.
     package var canSelectAnyDial = true
     /// The number of round trips that one command may need. The node timeout is multiplied by this number.
     package var roundTrips: Int64 = 1
@@ -34,8 +34,8 @@ package struct Capabilities: Hashable, Sendable {
         shortestDialTimeout: .seconds(10))
     package static let mariaDB = Capabilities(
         store: "MariaDB or MySQL", isPipelined: false, roundTrips: 3, shortestDialTimeout: .seconds(10))
-    /// The minimum TTL is long, because etcd measures TTLs in whole seconds, and checks for expiry only twice a second.
-    /// `roundTrips` includes an extra round trip to create an etcd lease.
+    /// The capabilities of etcd. The minimum TTL is long, because etcd counts whole seconds and checks for expiry only
+    /// twice a second. One of the `roundTrips` creates an etcd lease.
     package static let etcd = Capabilities(
         store: "etcd", shortestTTL: .seconds(5), hasWallClock: false, isPipelined: false, canBeDeposed: false,
         roundTrips: 4)

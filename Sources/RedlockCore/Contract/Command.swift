@@ -12,13 +12,12 @@ package struct Command: Hashable, Sendable {
         indirect case replaceMarker(String, insteadOf: String?)
     }
 
-    /// The form in which a Lua script is sent: as its digest, or as source code for a node that has not cached the
-    /// script.
+    /// Whether a Lua script is sent as its SHA-1 digest or as source code.
     package enum ScriptMode: Hashable, Sendable {
         case digest
         case source
-        /// The transport sends the digest if it knows that the server has cached the script, and otherwise the source.
-        /// Used for acquires and releases that cannot afford the delay of a resend.
+        /// Send the script's digest if the server is known to have cached the script. Otherwise send the source. Used
+        /// for acquires and releases that have no time for a NOSCRIPT error and a resend.
         case loaded
     }
 
@@ -42,9 +41,9 @@ package struct Command: Hashable, Sendable {
         self.operation = operation
         self.key = key
         self.ownerID = ownerID
-        // Send the script's source for these two rare commands, so that a NOSCRIPT error and a resend cannot delay
-        // them. A delayed repair could set the key again after its release. A delayed release that should keep the key
-        // for a minimum hold time could find the key already expired.
+        // Send the script's source, so that a NOSCRIPT error and a resend cannot delay these two rare commands:
+        // - A repair restores a holder's missing key. If delayed, it could set the key after the lock was released.
+        // - `.release(.lock)` keeps the key for a minimum hold. If delayed, it could find the key already expired.
         switch operation {
         case .verb(.repair), .verb(.release(.lock)): scriptMode = .source
         default: scriptMode = .digest
@@ -91,14 +90,14 @@ extension Command {
     /// The suffix of every key that holds a fencing counter.
     package static let counterSuffix = ":fencing"
 
-    /// The key of a node's low-water mark: a number that is at least as high as every deleted fencing counter. If a
-    /// resource's counter was deleted, the node uses the mark instead.
+    /// The key of a node's low-water mark: the starting value for a resource that has no fencing counter. The mark is
+    /// at least as high as every deleted counter.
     ///
     /// All resources share one mark. If the key prefix contains a hash tag, there is a separate mark for that tag.
     package static let lowWaterMarkKey = "redlock:fencing-low-water-mark"
 
-    /// Returns this command, adjusted for being sent `time` late. Only a release that keeps the key for a minimum hold
-    /// time changes: the delay is subtracted from that time, so that the key still expires when intended.
+    /// Returns this command, adjusted for a delay of `time`. If a release keeps the key for a minimum hold, the hold is
+    /// shortened by the delay, so that the key still expires when intended. Other commands are unchanged.
     func delayed(by time: Nanoseconds) -> Command {
         guard case .release(.lock(let milliseconds)) = verb else { return self }
         let left = milliseconds - time.millisecondsRoundedUp

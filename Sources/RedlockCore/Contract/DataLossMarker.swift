@@ -22,8 +22,8 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
     /// The marker's key on Redis, without the key prefix.
     package static let name = "redlock:node"
 
-    /// The marker that a client writes to an old primary after a failover. Clients always treat this marker as invalid,
-    /// so they quarantine the server if they use it again.
+    /// A data-loss marker that is always invalid. After a failover, a client writes it to the old primary. Any client
+    /// that uses this server again then quarantines the server.
     package static let deposed = DataLossMarker(incarnation: "deposed", id: 0, cause: .lostData)
 
     /// The server's ``ServerInfo/incarnation`` when the marker was written. If the server now reports another value, it
@@ -32,7 +32,7 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
     /// A random number, so that a marker that was lost and written again differs from the old marker.
     package var id: UInt64
     package var cause: Cause
-    /// The time at which a client first noticed the loss, as the time since 1970 on the node's clock.
+    /// The time at which a client first noticed the data loss, in nanoseconds since 1970 on the node's clock.
     package var noticedAt: Nanoseconds
 
     /// Creates a marker. It becomes stale when the server's incarnation changes, for example when Redis restarts.
@@ -45,7 +45,7 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
         self.noticedAt = noticedAt
     }
 
-    /// The stored text: four words, with the time in milliseconds.
+    /// The stored text: `INCARNATION ID CAUSE MILLISECONDS`.
     package var description: String {
         "\(incarnation) \(String(id, radix: 16)) \(cause.rawValue) \(noticedAt.millisecondsRoundedUp)"
     }

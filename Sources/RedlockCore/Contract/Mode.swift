@@ -32,10 +32,10 @@ package enum Mode: Hashable, Sendable {
 }
 
 /// The kind of access that a client wants: exclusive, shared, or a semaphore permit. A node stores this simplified
-/// ``Mode`` for its waiters and for the shared holders of a key.
+/// ``Mode`` for each waiter and each shared holder.
 ///
-/// The mode affects the order in the wait queue. A reader may overtake other readers. A request for a permit may
-/// overtake other requests for permits, if enough permits are free.
+/// In the node's wait queue, a reader may overtake other readers. Waiters for a semaphore may overtake each other if
+/// enough permits are free.
 package enum Want: Hashable, Sendable, CustomStringConvertible {
     case whole
     case share
@@ -49,7 +49,7 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Parses a ``description``.
+    /// Parses the mode in a wait queue entry.
     package init(_ word: some StringProtocol) {
         self = UInt16(word).map { .permit(of: $0) } ?? (word == "r" ? .share : .whole)
     }
@@ -72,8 +72,8 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Whether locks in these two modes can be held at the same time: true for two readers, or for two semaphore
-    /// permits. Each permit is a separate lock, so the sizes of the two semaphores are not compared.
+    /// Whether locks in these two modes can be held at the same time. Two readers can coexist. So can two holders of
+    /// semaphore permits, even if they disagree about the semaphore's size.
     package func canShare(with other: Want) -> Bool {
         switch (self, other) {
         case (.share, .share), (.permit, .permit): true

@@ -8,8 +8,8 @@
 package enum NameList {
     /// Encodes the resource names as one key.
     ///
-    /// - Parameter names: 1 to ``Limits/names`` different names, sorted, so that requests for the same names have the
-    ///   same key.
+    /// - Parameter names: 1 to ``Limits/names`` names, without duplicates. They must be sorted, so that requests for
+    ///   the same names have the same key.
     package static func joined(_ names: [[UInt8]]) -> [UInt8] {
         names.flatMap { [UInt8(truncatingIfNeeded: $0.count >> 8), UInt8($0.count & 0xff)] + $0 }
     }

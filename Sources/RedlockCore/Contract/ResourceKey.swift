@@ -22,7 +22,7 @@ package struct ResourceKey: Hashable, Sendable {
     /// 32 bits of the hash. Different keys may have the same value.
     var shortDigest: Int32 { Int32(truncatingIfNeeded: digest >> 1) }
     var isList: Bool { digest & 1 == 1 }
-    /// The individual resources of a ``NameList``; for a single resource, only this key.
+    /// One key for each resource in the ``NameList``, or `[self]` if this key is not a list.
     var names: [ResourceKey] { isList ? NameList.names(in: bytes).map { ResourceKey(bytes: $0) } : [self] }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(digest) }

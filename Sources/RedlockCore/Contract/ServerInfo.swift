@@ -1,6 +1,6 @@
-/// The information that a server reports about itself in the handshake of a connection, and in each later probe. The
-/// engine, not the transport, interprets this information. A property is nil if the server does not report it, or
-/// reports a malformed value.
+/// The information that a server reports about itself, for example in a connection's handshake. The engine, not the
+/// transport, interprets this information. A property is nil if the server does not report it, or reports a malformed
+/// value.
 package struct ServerInfo: Hashable, Sendable {
     /// The server's identity. Nodes whose servers report the same name share a single vote.
     package var name: String?
@@ -11,17 +11,17 @@ package struct ServerInfo: Hashable, Sendable {
     package var uptime: Nanoseconds?
     /// The server's replicas; nil if this user may not list them.
     package var replicas: Replicas?
-    /// Whether the Sentinels may be promoting a replica to replace this server. The server's own ``replicas`` list may
-    /// show no sign of that failover, because the Sentinels can promote a replica that the server does not list.
+    /// Whether the Sentinels may be promoting a replica to replace this server. That replica may be missing from
+    /// ``replicas``.
     package var mayBeReplaced = false
     package var isReplica: Bool
-    /// The server's wall clock, as the time since 1970. Nil if the user lacks the permission to read either the clock
-    /// or the data-loss marker.
+    /// The server's wall clock, as the time since 1970. Nil unless the user may read both the clock and the
+    /// ``DataLossMarker``.
     package var clock: Nanoseconds?
     /// The text of the ``DataLossMarker``; nil if there is none.
     package var marker: String?
-    /// The duration of the DNS lookup for this connection. The ``PrimaryCheck`` adds it to the time at which connecting
-    /// began, to find when the node's address was known to lead to this server.
+    /// The duration of the DNS lookup for this connection. ``PrimaryCheck`` treats the end of the lookup as the time at
+    /// which the node's address led to this server.
     package var lookupTime = Nanoseconds.zero
     /// A human-readable description of the information that the server did not provide, with the reason.
     package var hidden: String?
@@ -44,8 +44,8 @@ package struct ServerInfo: Hashable, Sendable {
         self.marker = marker
     }
 
-    /// The parsed data-loss marker; nil if the marker is missing, invalid or stale. A marker is stale if the server now
-    /// reports a different ``incarnation``, for example after a restart.
+    /// The parsed ``DataLossMarker``. Nil if it is missing or invalid, or was written for another ``incarnation`` of
+    /// the server, for example before a restart.
     package var ownMarker: DataLossMarker? {
         guard let text = marker, let stored = DataLossMarker(text), stored != .deposed else { return nil }
         return incarnation == nil || incarnation == stored.incarnation ? stored : nil
@@ -55,8 +55,8 @@ package struct ServerInfo: Hashable, Sendable {
     /// has no data and so cannot be promoted.
     package struct Replicas: Hashable, Sendable {
         package let listed: Int
-        /// The number of listed replicas that keep up with the primary. SQL servers do not report replica lag, so all
-        /// their listed replicas are counted.
+        /// The number of replicas that keep up with the primary. SQL servers do not report replica lag, so there this
+        /// number equals ``listed``.
         package let following: Int
 
         package init(following: Int, lagging: Int = 0) {

@@ -8,7 +8,7 @@
 package enum StoredValue: Hashable, Sendable {
     /// An exclusive lock. The label is empty if the holder has not set one.
     case lock(OwnerID, label: String)
-    /// A lock held by readers or by permit holders. The key's value contains only the mode; the holders are stored
+    /// A lock held by readers or by permit holders. The key's value names only the kind of lock. The holders are stored
     /// separately.
     case sharedHolders(Want, [SharedHolder])
     /// Nobody holds the lock, but the node reserves it for the first waiter in the wait queue.
@@ -29,10 +29,10 @@ package enum StoredValue: Hashable, Sendable {
 
     /// The key's value while readers hold the resource.
     package static let readers = "redlock:readers"
-    /// The prefix of a semaphore's value. The number of permits follows.
+    /// The prefix of a semaphore's value. A semaphore with three permits has the value `redlock:permits 3`.
     package static let permitsPrefix = "redlock:permits "
-    /// The prefix of the key's value while the lock is reserved for a waiter. That waiter's ``WaitQueue/Order``
-    /// follows.
+    /// The prefix of the key's value while the lock is reserved for a waiter. The rest of the value is that waiter's
+    /// ``WaitQueue/Order``.
     package static let reservedPrefix = "redlock:reserved "
 
     package init(_ bytes: [UInt8]) {
@@ -70,7 +70,7 @@ package enum StoredValue: Hashable, Sendable {
         return (1...Limits.permits).contains(count) ? count : nil
     }
 
-    /// The holders of the key, as one value for each holder.
+    /// The holders of the key. Each reader or permit holder becomes a separate `.lock` value.
     package var holders: [StoredValue] {
         switch self {
         case .sharedHolders(_, let sharedHolders): sharedHolders.map { .lock($0.ownerID, label: $0.label) }

@@ -2,8 +2,8 @@
 package enum Verb: Hashable, Sendable {
     /// Set the key if it is free. Answers: `granted`, `refused`, and with a fencing token `tooLow`.
     case acquire(milliseconds: Int64, Acquisition = .plain)
-    /// If the key holds our owner ID, raise its expiry to the TTL. Never lower it, and never set the key. Answers:
-    /// `granted`, `refused`, `missing`.
+    /// If the key holds our owner ID, raise its remaining time to `milliseconds`. Never shorten that time, and never
+    /// create the key. Answers: `granted`, `refused`, `missing`.
     case extend(milliseconds: Int64)
     /// If the key is missing, set it, and answer `repaired`. Otherwise behave like `extend`, and answer `granted` or
     /// `refused`.
@@ -39,7 +39,7 @@ package enum KeptKey: Hashable, Sendable {
     case lock(milliseconds: Int64)
 }
 
-/// A read-only query about a node or a key. The node replies with the ``Answer`` case of the same name.
+/// A read-only query about a node or a key. The node replies with an ``Answer``.
 package enum Question: Hashable, Sendable {
     /// The node's wall clock.
     case clock

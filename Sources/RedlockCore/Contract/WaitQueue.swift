@@ -1,9 +1,11 @@
 /// The queue of requests that wait for one resource. Each node stores such a queue, for the requests of all processes.
 ///
-/// If waiters raced for a released lock, they would split the votes, and a distant waiter would starve. The rule: *each
-/// request has a sort key (``Order``). A node grants only to the first waiter (the head), and notifies that waiter when
-/// the resource is free.* A waiter renews its entry with each attempt; if it stops retrying, the entry expires. A queue
-/// can only cause refusals, so losing a queue affects fairness, but never safety.
+/// If waiters raced for a released lock, they would split the votes, and a waiter with high latency would starve. The
+/// rule: *each request has a sort key (``Order``). A node grants only to the first waiter (the head), and notifies that
+/// waiter when the resource is free.*
+///
+/// A waiter renews its entry with each attempt. If the waiter stops retrying, the entry expires. A queue can only cause
+/// refusals, so losing a queue affects fairness, but never safety.
 ///
 /// A request for several resources joins the queue of just one unavailable resource. So the request does not block the
 /// other resources while it waits.
@@ -13,7 +15,7 @@ package enum WaitQueue {
         /// 52 bits of time in microseconds, and 12 random bits.
         private let bits: UInt64
 
-        /// The order that sorts behind every waiter. A request without a queue entry has this order.
+        /// The sort key that comes after every waiter. A request without a queue entry uses this key.
         package static let last = Order(bits: .max)
 
         private init(bits: UInt64) { self.bits = bits }
@@ -35,7 +37,7 @@ package enum WaitQueue {
 
         package var arrival: Nanoseconds { .microseconds(Int64(bits >> 12)) }
 
-        /// The order as 16 hexadecimal digits. Sorting these strings gives the same result as sorting the orders.
+        /// The sort key as 16 hexadecimal digits. These strings sort in the same way as the keys.
         package var description: String {
             let digits = String(bits, radix: 16)
             return String(repeating: "0", count: 16 - digits.utf8.count) + digits
@@ -47,8 +49,8 @@ package enum WaitQueue {
     /// A request's wait queue entry, as sent with an acquire or a release.
     package struct Entry: Hashable, Sendable {
         package var order: Order
-        /// The time for which the node keeps the request in the wait queue; zero removes the request. The node applies
-        /// this TTL when it refuses the acquire, or when a release deletes the request's key.
+        /// The TTL of the wait queue entry; zero removes the entry. A node updates the entry when it refuses the
+        /// request's acquire, or releases the request's lock key.
         package var milliseconds: Int32
 
         package init(order: Order = .last, milliseconds: Int32 = 0) {

@@ -5,8 +5,8 @@ package struct AdminRequest: Sendable {
     /// Whether the request completes as soon as a quorum has carried out all commands, so that a slow minority causes
     /// no delay.
     package var endsAtQuorum = false
-    /// Whether to keep waiting for slow nodes after ``Policy/lateReplyTimeout``. If true, the request waits for a
-    /// quorum until ``latestEnd``, or until the connections close.
+    /// Whether the request ignores ``Policy/lateReplyTimeout`` while it waits for a quorum. The deadline ``latestEnd``
+    /// still applies.
     package var waitsForLateReplies = false
     /// The deadline of the request. At this instant, the request completes with the answers received so far.
     package var latestEnd = Instant.distantFuture
@@ -18,8 +18,8 @@ package struct AdminRequest: Sendable {
     /// Returns a request that reads each key's holders, expiry, fencing counter and waiters.
     package static func read(_ keys: [[UInt8]]) -> AdminRequest { .send(keys.map { Command(asking: .key, key: $0) }) }
 
-    /// A write that changes nothing, to test whether the nodes accept writes. The command is a compare-and-set on the
-    /// marker that detects data loss. It expects the value `trial`, which no marker has.
+    /// A write that changes nothing, to test whether the nodes accept writes. It is a compare-and-set on the marker
+    /// (the key that detects data loss). The comparison always fails, because no marker has the value `trial`.
     package static let trialWrite = AdminRequest.send([Command(marker: "trial", insteadOf: "trial")])
 
     /// Returns a request that deletes the key on every node where the key has this owner ID.
@@ -46,8 +46,8 @@ package struct AdminRequest: Sendable {
 
 /// The pending admin requests. There are only a few at a time.
 ///
-/// A request waits for slow nodes until the late-reply timeout expires. Once a quorum has answered, the request waits
-/// for at most one more node timeout.
+/// By default, a request waits up to ``Policy/lateReplyTimeout`` for slow nodes. Once a quorum has succeeded, the
+/// remaining wait is capped at ``Policy/nodeTimeout``.
 struct AdminRequests: Sendable {
     private struct Open {
         let id: AdminRequestID

@@ -8,8 +8,8 @@ struct Batch: ~Copyable {
     /// The actions that the engine asks its driver to carry out. The array belongs to the driver, and is borrowed for
     /// one call of `Engine.handle`.
     var directives: [Directive] = []
-    /// The broadcast commands that were answered, failed or timed out during this batch, with one element per node. At
-    /// the end of the batch, the driver receives them all in one directive.
+    /// One element for each node that answered, failed or timed out on a broadcast during this batch. The driver
+    /// receives the array at the end of the batch.
     var finishedParts: [BroadcastPart] = []
 
     /// The node events that have not been delivered to the sessions yet. The queue is empty between inputs.

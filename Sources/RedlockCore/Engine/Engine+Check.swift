@@ -38,9 +38,8 @@ extension Engine {
         guard census.queuesWithoutHead == 0 else { return .head }
         guard nodes.wantsSubscriptions == localQueues.isListening else { return .demand }
         guard census.subscribed.allSatisfy({ nodes.isListening($0) }) else { return .subscriptions }
-        // Commands may wait in the backlog only if the nodes were busy during the last batch. That batch's time is not
-        // known here, so check at the distant future instead. Time alone never frees capacity, so nodes that were busy
-        // during the batch still count as busy then.
+        // A backlog is allowed only while the nodes are busy. This check has no clock, so it uses `distantFuture`. That
+        // works because time alone never frees a busy node.
         let later = Context(now: .distantFuture, policy: policy)
         guard sessions.backlog.isEmpty || !nodes.hasCapacity(at: later, waitsForStalled: true) else { return .capacity }
         return checkSessions(against: census)

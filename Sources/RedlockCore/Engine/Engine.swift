@@ -41,8 +41,8 @@ package struct Engine: Sendable {
     /// Returns the session ID for a new request; nil if the engine already has ``Limits/sessions`` sessions.
     package mutating func newSession() -> SessionID? { sessions.newSession() }
 
-    /// The instant at which the driver must next pass ``Input/timer``. The driver must read this property after every
-    /// batch.
+    /// The instant at which the driver must next call the engine with ``Input/timer``. The driver must read this
+    /// property after every batch.
     ///
     /// The engine remembers this deadline. If the next batch arrives long after the deadline, the engine concludes that
     /// the process was paused.
@@ -174,8 +174,8 @@ extension Engine {
     }
 
     private mutating func routeNodeEvents(effects: inout Effects) {
-        // A node outage can extend the requests' deadlines (``OutageAllowance``). Update the deadlines first, so that
-        // each session has its new deadline before the loop below tells it that a command has failed.
+        // A node outage can extend the requests' deadlines (``OutageAllowance``). Update the deadlines before the loop
+        // below reports failed commands to the sessions.
         if exchange(&effects.batch.hasAvailabilityChanged, with: false) { sessions.updateOutageAllowances(effects) }
         while let (node, event) = effects.batch.nodeEvents.popFirst() {
             if case .failed(.adminRequest(let id), let failure) = event {
@@ -230,9 +230,8 @@ extension Engine {
         }
         guard case .awaitingWrites(let end) = shutdown, !effects.nodes.awaitsWrites(until: end, at: effects.context)
         else { return }
-        // A release completes as soon as a quorum confirms it, so slow nodes may still have the key. Closing the
-        // connections now could leave that key behind. Instead, fail the unsent commands, and wait for the answers to
-        // the sent commands.
+        // Fail the unsent commands, but keep the connections open until the sent commands are answered. A release waits
+        // only for a quorum, so closing now could leave the key on a slow node.
         effects.nodes.dropQueued(&effects.batch)
         routeNodeEvents(effects: &effects)
         shutdown = .awaitingVotes(writesUntil: end)
@@ -307,8 +306,8 @@ extension Engine {
             let accepting = voting.filter {
                 trial[$0].isSuccess && !nodes.unconfirmed(at: Context(now: trial[$0].at, policy: policy)).contains($0)
             }
-            // The trial write does not wait long for a slow minority, so a node that timed out may still accept writes.
-            // Count such nodes as voting if a quorum accepted the write.
+            // A node that timed out on the test write may only be slow. Count that node as voting if a quorum accepted
+            // the write.
             let late = voting.filter { trial[$0].failure == .timedOut }
             voting = policy.quorum.isMet(by: accepting) ? accepting.union(late) : accepting
         }

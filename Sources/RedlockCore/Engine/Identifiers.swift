@@ -39,8 +39,8 @@ package struct BroadcastID: Hashable, Sendable {
     package let number: UInt64
 }
 
-/// Identifies a local queue by its index in the table. The generation distinguishes successive queues at the same
-/// index.
+/// Identifies a local queue, in which this client's requests wait for a lock. Each reuse of an `index` has a new
+/// `generation`.
 struct LocalQueueID: Hashable, Sendable {
     let index: Int
     let generation: UInt64
@@ -65,7 +65,7 @@ enum Purpose: Hashable, Sendable {
     case extend(SessionID, round: UInt32)
     case repair(SessionID, round: UInt32)
     case release(SessionID)
-    /// See ``HolderLookup``.
+    /// A read that finds out who holds the lock during a quarantine (see ``HolderLookup``).
     case lookup(SessionID)
     case adminRequest(AdminRequestID)
     /// No session or admin request waits for the answer.

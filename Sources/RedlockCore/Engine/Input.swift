@@ -1,6 +1,6 @@
 /// An event or a call that the driver passes to the engine, together with the current time.
 package enum Input: Sendable {
-    /// Dial the nodes.
+    /// Connect to the nodes.
     case start
     case acquire(SessionID, AcquireRequest)
     /// Make the lease valid for this TTL from now.
@@ -17,13 +17,13 @@ package enum Input: Sendable {
     case drop(SessionID)
     /// The holder releases the lease. A second release has no effect.
     case release(SessionID)
-    /// The holder begins its work. If the lock is released before this input, its minimum hold time is ignored.
+    /// The holder begins its work. The minimum hold time applies only if the work has begun.
     case beginWork(SessionID)
     /// The caller cancels a pending acquire. This input has no effect once the lock has been granted or refused.
     case cancel(SessionID)
-    /// Send administrative commands, which belong to no session, to the nodes.
+    /// Send administrative commands to the nodes. These commands belong to no session.
     case adminRequest(AdminRequestID, AdminRequest)
-    /// A dial has succeeded: the connection is open and authenticated, and the server has identified itself.
+    /// A new connection is open and authenticated, and the server has identified itself.
     indirect case connected(node: Int, ConnectionID, Handshake)
     /// The node answered a command of the handshake with an error. If the handshake then times out, this error may be
     /// the reason.
@@ -43,8 +43,8 @@ package enum Input: Sendable {
     /// Refuse the waiting requests, notify the holders, and close the connections once every lease is released or has
     /// expired.
     case shutdown
-    /// Every broadcast command has been answered, has failed or has timed out. The driver passes this input during the
-    /// shutdown, in response to ``Directive/awaitVotes``.
+    /// All broadcasts have finished: each node has answered, failed or timed out. The driver passes this input during
+    /// the shutdown, in response to ``Directive/awaitVotes``.
     case votesEnded
 }
 
@@ -71,8 +71,8 @@ package enum Directive: Sendable {
     case endParts([BroadcastPart])
     case answer(CallerAnswer)
     case report(Report)
-    /// Pass ``Input/votesEnded`` as soon as all broadcasts have finished. Only the driver tracks the unfinished
-    /// broadcasts.
+    /// Pass ``Input/votesEnded`` to the engine as soon as all broadcasts have finished. Only the driver tracks the
+    /// unfinished broadcasts.
     case awaitVotes
     /// The engine has shut down. This is the last directive.
     case closed
@@ -91,18 +91,18 @@ package enum CallerAnswer: Sendable {
     /// The lease was extended. `callers` is empty for an automatic renewal.
     case extended(SessionID, validUntil: Instant, callers: [ExtensionID])
     case notExtended(SessionID, ExtensionRefusal, callers: [ExtensionID])
-    /// The lease's validity was shortened, because this machine's clock may have been stopped for a while (a
-    /// ``ClockGain``). The new end, `validUntil`, may already have passed. A renewal is in progress, after which the
-    /// lease is either extended or lost.
+    /// The lease's validity was shortened, because the client's clock may have stopped for a while; see ``ClockGain``.
+    /// `validUntil` may already have passed. A renewal is in progress, and decides whether the lease is extended or
+    /// lost.
     case validityReduced(SessionID, validUntil: Instant)
     case lost(SessionID, Loss)
-    /// During the release, the key was already missing on a quorum of nodes, although the lease was still valid. The
-    /// answer ``released(_:)`` follows.
+    /// The release found the key missing on a quorum of nodes, although the lease was still valid. The caller then also
+    /// gets ``released(_:)``.
     case foundGone(SessionID, Loss)
     /// The client is shutting down, so the holder should stop its work and release the lock. The lease is still held.
     case stepsDown(SessionID)
-    /// The lock may become free before its minimum hold time ends, because too few nodes confirmed that they keep the
-    /// key. The answer ``released(_:)`` follows.
+    /// Too few nodes confirmed the minimum hold time, so the lock may become free early. The caller then also gets
+    /// ``released(_:)``.
     case minimumHoldNotKept(SessionID)
     /// A quorum confirmed the release, or the result of every node is known. The session has ended.
     case released(SessionID)
@@ -119,13 +119,13 @@ package enum Report: Sendable {
     case vote(SessionID, node: Int, Vote)
     /// The proposed fencing token was too low, so the higher token `number` is offered to these nodes.
     case raised(SessionID, number: Int64, nodes: NodeSet)
-    /// The request is waiting in the local queue or in the nodes' wait queues. `behind` is the number of requests
-    /// ahead, including the holder.
+    /// The request is waiting in this client's local queue or in the nodes' wait queues. For example, `behind: 2` means
+    /// behind the holder and one waiter.
     case queued(SessionID, behind: Int)
     /// The request or one of its attempts was refused. `waited` is the time since the request was made.
     case refused(SessionID, Refusal, retryAt: Instant?, waited: Nanoseconds)
-    /// An attempt has failed, and the request keeps waiting because it has no deadline. The caller gets no error, so
-    /// this report shows the reason instead.
+    /// An attempt has failed, but the request has no deadline and keeps waiting. This report gives the reason for the
+    /// failure, because the caller gets no error.
     case stillWaiting(SessionID, Refusal)
     case granted(SessionID, Grant, OwnerID, waited: Nanoseconds)
     case extended(SessionID, validUntil: Instant, votes: [Vote])
@@ -143,14 +143,14 @@ package enum Report: Sendable {
     case answersAgain(node: Int)
     case quarantined(node: Int, Quarantine)
     case quarantineOver(node: Int)
-    /// Warnings that keys may expire early on this node. Each node causes at most one per ``Limits/warningInterval``.
+    /// Warnings that keys may expire early on this node. Each node causes at most one warning per
+    /// ``Limits/warningInterval``.
     ///
     /// - `clockGained`: The node's clock has advanced more than ours.
     /// - `keyVanished`: A key disappeared before its expiry.
     case clockGained(node: Int, by: Nanoseconds)
     case keyVanished(node: Int, early: Nanoseconds)
-    /// The node is the same server as another node, and only that other node votes. Reported once, and again if the
-    /// pair changes.
+    /// Two nodes lead to the same server, so `node` does not vote. Reported once, and again if the other node changes.
     case sameServer(node: Int, as: Int)
     /// A property of the node could not be verified; the text gives the reason. Reported once for each node and
     /// property.
@@ -160,7 +160,7 @@ package enum Report: Sendable {
     /// A release was dropped because ``Outbox/capacity`` was reached. The key expires with its TTL.
     case releaseDropped(node: Int)
     /// The nodes are overloaded: an attempt failed, or a lease was lost, because its commands could not be sent in
-    /// time. Reported only once until the ``Backlog`` of unsent attempts and renewals has drained.
+    /// time. Not reported again until the ``Backlog`` of unsent attempts and renewals has drained.
     case overloaded
     /// The user lacks the permission to subscribe or to publish on this node. Reported once for each node.
     case notificationsDenied(node: Int, reason: String)
@@ -168,9 +168,8 @@ package enum Report: Sendable {
 
 /// The reason why a node has no connection. Each kind requires a different action from the operator.
 ///
-/// An outage is reported once, and again only when its kind changes. The error message is not compared: a node that is
-/// down is dialled every second, perhaps for days, and the messages vary (closed, reset, refused, no route) although
-/// nothing has changed.
+/// An outage is reported once, and again only when its kind changes. A new error message is not enough: the client
+/// tries to reconnect every second, and one outage can cause many messages (closed, reset, refused, no route).
 package enum Outage: Hashable, Sendable {
     /// The node does not answer: its address cannot be resolved, or the connection is refused, lost or silent.
     case unreachable
@@ -180,7 +179,7 @@ package enum Outage: Hashable, Sendable {
     case denied
     /// The node answers that it is not ready to serve commands yet.
     case notReady
-    /// The machine answers, but no process listens on the port. Reported as ``unreachable``.
+    /// The node's host answers, but no process listens on the port. Reported as ``unreachable``.
     case refused
 
     var reported: Outage { self == .refused ? .unreachable : self }

@@ -15,8 +15,7 @@ package struct ProgressWatch: Sendable {
     /// Records a timer input; call this method after each one. Returns true if the driver must report the engine as
     /// stuck. That happens only once, after ``Limits/idleTimers`` consecutive timer inputs without progress.
     ///
-    /// Other inputs between the timer inputs do not reset the count, because they can arrive at any rate while the
-    /// engine is stuck.
+    /// Non-timer inputs do not reset the count, because even a stuck engine keeps receiving them.
     ///
     /// - Parameters:
     ///   - now: The time that was passed to the engine, or a time shortly before it.

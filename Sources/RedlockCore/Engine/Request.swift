@@ -28,13 +28,13 @@ package struct AcquireRequest: Hashable, Sendable {
     /// The clock reading from which fencing tokens are proposed; nil if the request needs no fencing token.
     package var wallClock: WallClockReading?
 
-    /// The ``Workload`` for this request's attempts, which determines how long they wait after a node has lost data.
+    /// The ``Workload`` that determines how long this request's attempts wait after a node has lost data.
     ///
-    /// A job with a long TTL waits longer, because a lock that the node lost probably had the same TTL. This applies
-    /// only to leases that are renewed automatically. Other leases have a long TTL just to cover all of their work.
+    /// An auto-renewed job with a long TTL waits longer, because the lock that the node lost probably had the same TTL.
+    /// Without `autoRenew`, the TTL only reflects the length of the work, so it is ignored.
     ///
-    /// A holder that restores a lost key (``Reclaim``) uses the unadjusted ``workload``. The key must be back before
-    /// the quarantine ends for other clients, and their quarantine is shorter if they use the default TTL.
+    /// ``Reclaim`` must use ``workload`` instead: a lost key must be restored before clients with the default TTL stop
+    /// waiting.
     var attemptWorkload: Workload { autoRenew ? workload.outlasting(ttl) : workload }
 
     package init(
@@ -69,8 +69,8 @@ package struct Adoption: Hashable, Sendable {
 
 /// The client's wall clock at the time of a lock request, in microseconds since 1970.
 ///
-/// The core cannot read a clock, so it computes the fencing tokens that it proposes from this reading and the monotonic
-/// time that has elapsed since.
+/// Proposed fencing tokens are based on the wall clock, which the core cannot read. So the core adds the elapsed
+/// monotonic time to this reading.
 package struct WallClockReading: Hashable, Sendable {
     package var microseconds: Int64
     package var at: Instant
@@ -80,8 +80,8 @@ package struct WallClockReading: Hashable, Sendable {
         self.at = at
     }
 
-    /// Returns the wall-clock time at `now`, assuming that nobody has set the clock since the reading. The result is
-    /// clamped to the range of proposed fencing tokens.
+    /// Estimates the wall-clock time at `now` by adding the elapsed time to this reading. The result is clamped to the
+    /// range from 1 to ``Limits/fencingProposal``.
     func microseconds(at now: Instant) -> Int64 {
         let clamped = min(max(microseconds, 1), Limits.fencingProposal)
         return min(clamped + max((now - at).count, 0) / 1_000, Limits.fencingProposal)
@@ -150,11 +150,9 @@ package struct Refusal: Hashable, Sendable {
     package var permits: UInt16?
     /// In a request for several resources, the index of the resource that another client holds; nil if unknown.
     package var takenName: UInt8?
-    /// A lower bound on how long this process was paused during the attempt. Set only if the pause explains the
-    /// refusal.
+    /// A lower bound on how long this process was paused during the attempt; nil unless that explains the refusal.
     ///
-    /// If the pause made the attempt expire, ``votes`` leaves out the votes requested before the end of the pause, and
-    /// shows them as pending.
+    /// If the pause made the attempt expire, ``votes`` requested before the pause ended appear as pending.
     package var pause: Nanoseconds?
 
     package init(reason: Reason, attempts: Int, votes: [Vote]) {
@@ -164,7 +162,7 @@ package struct Refusal: Hashable, Sendable {
     }
 }
 
-/// The reason why an extension failed. The failure does not change the lease's validity.
+/// The reason why a lease could not be extended. The failure does not change the lease's validity.
 package struct ExtensionRefusal: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
         /// No quorum extended the lease in time.
@@ -179,8 +177,8 @@ package struct ExtensionRefusal: Hashable, Sendable {
 
     package var reason: Reason
     package var votes: [Vote]
-    /// The time for which this process was paused since the lease was last confirmed (a lower bound). Set only if the
-    /// pause explains the failure.
+    /// A lower bound on how long this process was paused after the lease's last confirmation; nil unless the pause
+    /// explains the failure.
     package var pause: Nanoseconds?
 
     package init(reason: Reason, votes: [Vote], pause: Nanoseconds? = nil) {
@@ -197,7 +195,7 @@ package struct Loss: Hashable, Sendable {
         case notExtended
         /// The lease has already expired, because this process was stopped or starved of CPU time.
         case expired
-        /// A quorum of nodes does not have the key any more. Another client may have the lock already.
+        /// The key is gone from a quorum of nodes. Another client may already have the lock.
         case taken
         /// A key disappeared from a node before its expiry, so the lease no longer has a quorum. Another client may
         /// have the lock.
@@ -205,8 +203,8 @@ package struct Loss: Hashable, Sendable {
         /// The lease no longer has a quorum, because a node lost its data. The holder could not restore the key on that
         /// node before the quarantine ended, so another client may have the lock.
         case notReclaimed
-        /// The client's wall clock jumped forward by more than the remaining validity (see ``ClockGain``), and no
-        /// quorum has confirmed the lease since.
+        /// After the lease's last confirmation, the client's wall clock jumped forward by more than the remaining
+        /// validity (see ``ClockGain``).
         case clockGained
         /// The lease has reached its maximum hold time.
         case maximumHold
@@ -215,14 +213,13 @@ package struct Loss: Hashable, Sendable {
 
     package var reason: Reason
     package var validUntil: Instant
-    /// The votes that explain the loss, including late answers. They come from the last failed renewal. If no renewal
-    /// has failed, they come from the attempt that acquired the lease.
+    /// The votes of the last failed renewal, including late answers. If no renewal has failed, these are the votes that
+    /// granted the lease.
     ///
-    /// If a pause of this process prevented the renewal, the votes requested before the end of the pause are shown as
-    /// pending.
+    /// If a pause of this process prevented the renewal, votes requested before the pause ended appear as pending.
     package var votes: [Vote]
-    /// The time for which this process was paused since the lease was last confirmed (a lower bound). Set only if the
-    /// pause explains the loss.
+    /// A lower bound on how long this process was paused after the lease's last confirmation; nil unless the pause
+    /// explains the loss.
     package var pause: Nanoseconds?
     /// How much more the client's wall clock has advanced than its monotonic clock since the lease was last confirmed
     /// (see ``ClockGain``). Nil if the difference is within the allowed drift.

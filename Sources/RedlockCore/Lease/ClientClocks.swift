@@ -1,4 +1,4 @@
-/// Detects that this machine may have been stopped, by comparing the wall clock with the boot clock (the monotonic
+/// Detects that the client's host may have been paused, by comparing the wall clock with the boot clock (the monotonic
 /// clock that times leases).
 ///
 /// When a virtual machine is stopped, its boot clock may stop too. A lease can then look valid after its keys have
@@ -14,7 +14,7 @@ struct ClientClocks: Sendable {
     /// Compares a new reading of both clocks with the previous reading.
     ///
     /// - Parameter wall: Microseconds since 1970.
-    /// - Returns: The time that the wall clock has gained on the boot clock; nil if that is within the allowed drift.
+    /// - Returns: How far the wall clock has jumped ahead of the boot clock; nil if normal drift explains the jump.
     mutating func detectGain(wall: Int64, at context: borrowing Context) -> Nanoseconds? {
         defer { last = (wall, context.now) }
         guard let last else { return nil }
@@ -24,6 +24,6 @@ struct ClientClocks: Sendable {
         return .microseconds(min(gain, Self.longestGain))
     }
 
-    /// The cap on a reported gain: 30 days in microseconds, which is longer than any lease lasts.
+    /// The cap on the reported size of a clock jump: 30 days, in microseconds. No lease lasts that long.
     private static let longestGain: Int64 = 30 * 86_400 * 1_000_000
 }

@@ -1,15 +1,14 @@
 /// Tracks which nodes are known to have the key of a lease. These nodes are called *confirmed*.
 ///
-/// A quorum of confirmed nodes keeps other clients out, and each additional one lets the lease survive one more node
-/// failure.
+/// A quorum of confirmed nodes keeps other clients out. Each extra node lets the lease survive one more node failure.
 ///
-/// - A node becomes confirmed when it grants a successful round (an attempt or a renewal), or when a repair sets the
-///   key there.
+/// - A node becomes confirmed when it grants a successful round (an attempt or a renewal), or when the holder later
+///   sets the missing key there (see ``Repairs``).
 /// - A node stops being confirmed when it reports the key missing, or when a later round succeeds without it.
 struct ConfirmedKeys: Sendable {
     /// The keys that one round (an attempt or a renewal) has set or renewed.
     struct Keys: Sendable {
-        /// When the round that set or renewed these keys began.
+        /// The start time of the round that set or renewed these keys.
         var start = Instant.distantPast
         var ttl = Nanoseconds.zero
         var nodes = NodeSet()
@@ -23,7 +22,7 @@ struct ConfirmedKeys: Sendable {
         }
     }
 
-    /// The keys that the last successful round confirmed. `round` and `tally` are that round's number and votes.
+    /// The keys that the last successful attempt or renewal confirmed.
     private(set) var latest = Keys()
     private(set) var round: UInt32 = 0
     private(set) var tally = Tally(nodes: 0)
@@ -62,8 +61,8 @@ struct ConfirmedKeys: Sendable {
 
     /// Records a successful renewal: the nodes that granted it are now the nodes known to have the key.
     ///
-    /// A renewal with a short TTL is ignored if it would move the recorded expiry earlier. Its votes do not prove that
-    /// the nodes keep the key until the recorded expiry.
+    /// A renewal with a short TTL may end before the expiry that is already confirmed. That renewal is ignored, because
+    /// its nodes may not keep the key until that expiry.
     mutating func confirm(by renewal: Renewal) {
         guard renewal.start + renewal.ttl >= latest.expiry else { return }
         forgetEarlierKeys(on: latest.nodes)

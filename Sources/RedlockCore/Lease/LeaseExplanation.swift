@@ -56,8 +56,8 @@ struct LeaseExplanation: Sendable {
         return ExtensionRefusal(reason: reason, votes: tally.votes, pause: pause)
     }
 
-    /// Returns the votes to report after a process pause that ended at `instant`. Prefers the renewal in progress to
-    /// the stored votes. If both were requested before `instant`, every node is reported as `pending`.
+    /// Returns the votes to report after a process pause that ended at `instant`. Only a round that began after the
+    /// pause counts. Without such a round, every node is reported as `pending`.
     private func votes(since instant: Instant, of lease: HeldLease) -> [Vote] {
         if let renewal = lease.renewal, renewal.start >= instant { return renewal.tally.votes }
         return askedAt >= instant ? tally.votes : tally.votes.map { _ in .pending }

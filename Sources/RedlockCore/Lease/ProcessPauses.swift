@@ -14,13 +14,13 @@ struct ProcessPauses: Sendable {
     /// The total of several pauses.
     struct Sum: Hashable, Sendable {
         var length: Nanoseconds
-        /// The end of the longest pause. Votes from before this time are stale.
+        /// The end of the longest pause.
         var end: Instant
     }
 
     /// The most recent pauses, oldest first; at most ``Limits/keptPauses``.
     private var pauses: [Pause] = []
-    /// The instant at which the engine must be called.
+    /// The deadline for the driver's next call to the engine.
     private var due = Instant.distantFuture
     private var lastCall = Instant(nanoseconds: 0)
 
@@ -49,15 +49,14 @@ struct ProcessPauses: Sendable {
 }
 
 extension Context {
-    /// The total of the process pauses since `instant`, if they were long enough to make a lease expire; otherwise nil.
-    /// A short pause cannot be the cause, because ``Settings/lossMargin`` leaves time for it.
+    /// Adds up the process pauses since `instant`. Returns nil if the total is too short to explain why a lease
+    /// expired: ``Settings/lossMargin`` allows for short pauses.
     func pauseExplainingExpiry(since instant: Instant, ttl: Nanoseconds) -> ProcessPauses.Sum? {
         let margin = min(policy.lossMargin ?? .forever, Rules.retryScale(ttl: ttl) / 10)
         return pauses.sum(since: instant, atLeast: max(Limits.shortestPause, margin))
     }
 
-    /// The total length of the process pauses since `instant`, if long enough to explain why commands timed out;
-    /// otherwise nil.
+    /// Adds up the process pauses since `instant`. Returns nil if the total is too short to explain a node timeout.
     func pauseExplainingTimeouts(since instant: Instant) -> Nanoseconds? {
         pauses.sum(since: instant, atLeast: max(Limits.shortestPause, policy.nodeTimeout))?.length
     }

@@ -15,8 +15,8 @@
 /// the quarantine has kept them out since then.
 ///
 /// For example, `withLock` renews at 5 s, so its key would last until 35 s. The node comes back empty, and its
-/// quarantine begins at 8 s. A reclaim at 8.1 s counts. A holder that is paused until 12 s is too late, and needs a
-/// quorum of other nodes.
+/// quarantine begins at 8 s. A reclaim at 8.1 s counts. A reclaim at 12 s does not, because the quarantine ended at
+/// 11 s. The holder then needs a quorum of other nodes.
 struct Reclaim {
     enum Action {
         /// Set the key again. The node's reply to that command becomes its vote on the renewal.
@@ -34,8 +34,9 @@ struct Reclaim {
     init?(on node: Int, for session: borrowing LockSession, effects: borrowing Effects) {
         guard let key = session.keys.key(on: node), effects.nodes.hasLostData(node, since: key.start)
         else { return nil }
-        // Do not reclaim if this machine's clock may have stopped, because the lease may have expired unnoticed.
-        // Setting the key again would hide that. Only a renewal that finds the existing keys proves the lease valid.
+        // Do not reclaim if the client's monotonic clock may have stopped, because the lease may have expired
+        // unnoticed. Setting the key again would hide that. Only a renewal that finds the existing keys proves the
+        // lease valid.
         let isCertain = session.machine.isValid(at: effects.now) && session.machine.lease.clockGain == nil
         let wouldStillExist = key.timeLeft(at: effects.context) != nil
         let keepsOthersOut = effects.nodes.keepsOut(session.request.workload, on: node, at: effects.context)
@@ -48,21 +49,19 @@ struct Reclaim {
     /// - Parameter reply: The command that was sent and the node's answer; nil if the node did not reply.
     func action(for vote: Vote, reply: (verb: Verb?, answer: Answer)?, at context: borrowing Context) -> Action {
         guard isAllowed else {
-            // A reclaim is no longer allowed, so count a restored key as missing. Another client may have acquired and
+            // Even if the node has restored the key, count the key as missing. Another client may have acquired and
             // released the lock while the key was gone.
             return .count(reply?.answer == .repaired ? .missing : vote)
         }
-        // Set the key now if the renewal was sent as `extend`, which cannot restore a missing key. That happens when
-        // the client did not yet know of the data loss, or was still checking that the server is the primary.
+        // Set the key now if the renewal was sent as `extend`, which cannot restore a missing key.
         //
-        // Set the key even if the node reports another holder. The other key may be only a reservation for a waiter,
-        // and a reclaim overrides reservations.
+        // Try even if the node reports another holder. That holder may be only a waiter with a reservation, and a
+        // reclaim overrides reservations.
         if vote.lacksKey, case .extend(let milliseconds) = reply?.verb { return .setKey(milliseconds: milliseconds) }
         let reaction = context.policy.times.reaction
         guard vote != .granted, !vote.isLate, context.now < quarantine.since + reaction else { return .count(vote) }
-        // The quarantine has only just begun, so retry soon, and do not count a refusal as final. A node that has
-        // reverted to older data may have the previous holder's key again. That holder will resend its release, which
-        // frees the key for our retry.
+        // Retry soon, because a refusal early in the quarantine may be temporary. A data loss can bring back the
+        // previous holder's key. That holder then resends its release, which frees the key.
         let undecided = vote.lacksKey ? .failed(.quarantined(quarantine, at: context.now)) : vote
         return .count(undecided, retryAt: context.now + reaction / Limits.reclaimTries)
     }

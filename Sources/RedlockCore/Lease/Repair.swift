@@ -4,14 +4,14 @@
 /// and eventually lose its quorum. The rule: *after a successful round, set the key on the remaining nodes, with the
 /// same expiry as the confirmed keys.*
 ///
-/// A repair must never restore a lock that may have been free in between. So a repair does not count as a vote, and is
-/// not sent during a renewal or after a failed one.
+/// A repair must never revive a lock that may have been lost. So a repair does not count as a vote, and is not sent
+/// during a renewal or after a failed renewal.
 ///
 /// For example, node 5 is down when a lock is acquired at 0 s, and is reachable again at 3 s. The holder then sets the
 /// key there until 30 s, as on the other nodes, and node 5 can vote in the renewal at 5 s.
 struct Repairs: Sendable {
     private var next = Instant.distantFuture
-    /// The number of repairs sent since the last round (attempt or renewal).
+    /// The number of tries to restore missing keys since the last attempt or renewal.
     private var count = 0
 
     func deadline(for lease: borrowing HeldLease) -> Instant {
@@ -23,8 +23,8 @@ struct Repairs: Sendable {
         next = .distantFuture
     }
 
-    /// Schedules a repair if some node lacks the key, once all votes of the round have arrived. Does not move a repair
-    /// that is already scheduled. Cancels the repair if all nodes have the key.
+    /// Schedules a repair, which will set the key on the nodes that lack it. Cancels the repair if all nodes have the
+    /// key.
     mutating func plan(for lease: borrowing HeldLease, keys: borrowing ConfirmedKeys, at context: inout Context) {
         if keys.latest.nodes.count == context.policy.nodeCount {
             next = .distantFuture
@@ -53,7 +53,7 @@ struct Repairs: Sendable {
 }
 
 extension Rules {
-    /// The delay before the next repair, given the number of earlier `repairs`.
+    /// The delay before the next repair of missing keys. `repairs` counts the earlier ones.
     ///
     /// - The first delay is 1/20 of ``retryScale(ttl:)``, so that a briefly held lock needs no repair.
     /// - The delay doubles with each repair, up to 1/5 of that scale.

@@ -5,7 +5,7 @@
 struct CommandsInFlight: Sendable {
     /// The commands in flight, oldest first. Their deadlines are in ascending order too.
     private var all = Deque<PendingCommand>()
-    /// The number of commands at the front of the queue that have timed out.
+    /// The number of timed-out commands. They come first in ``all``.
     private var timedOut = 0
     /// The number of commands in flight that have timed out, excluding releases.
     private var lateVotes = 0
@@ -14,36 +14,33 @@ struct CommandsInFlight: Sendable {
     /// The round-trip time of the last command that was answered.
     private(set) var lastDelay = Nanoseconds.zero
 
-    /// When the node became *stalled*; nil if it is not stalled. A node stalls when a command times out. It is then
-    /// asked for no new votes until it has answered the timed-out commands.
+    /// The time at which the node became *stalled*; nil if it is not stalled. A node stalls when a command times out.
+    /// The client then asks it for no new votes until it has answered the timed-out commands.
     ///
-    /// Releases are an exception, because they are sent even to a stalled node, and could keep a slow node stalled
-    /// forever. So a timed-out release stalls the node only if the node has been completely silent since the release
-    /// was sent.
+    /// The client still sends releases to a stalled node. To let a slow node recover, a timed-out release stalls the
+    /// node only if the node has been silent since that release was sent.
     private var stalledSince: Instant?
 
     var isStalled: Bool { stalledSince != nil }
     var count: Int { all.count }
     var commands: [PendingCommand] { (0..<count).map { all[$0] } }
 
-    /// When the node stopped replying in time; nil if it is not stalled. A stall is noticed only when a command times
-    /// out, so this is one node timeout before ``stalledSince``.
+    /// The estimated start of the node's outage: one node timeout before ``stalledSince``. Nil if that is nil.
     func outageStart(_ policy: Policy) -> Instant? { stalledSince.map { $0 - policy.nodeTimeout } }
 
     /// Whether the oldest command has timed out.
     var hasLate: Bool { timedOut > 0 }
 
-    /// When the oldest command was sent; the distant future if there is none.
+    /// The send time of the oldest command; the distant future if no command is in flight.
     var waitingSince: Instant { all.isEmpty ? .distantFuture : all[0].sentAt }
 
-    /// When the node's current silence began: at the last reply, or when the oldest command was sent, whichever is
-    /// later. The distant future if no command is in flight.
+    /// The time since which the client has waited without any reply; the distant future if no command is in flight.
     var silentSince: Instant { max(waitingSince, lastAnswerAt) }
 
     var nextTimeout: Instant { timedOut < all.count ? all[timedOut].deadline : .distantFuture }
 
-    /// The reply delay that is still considered normal for a slow server. The client waits this long before it suspects
-    /// a hang and dials again, because a new connection adds to the server's load.
+    /// The reply delay to tolerate before trying a new connection. The server may just be slow, and connecting would
+    /// add to its load.
     func usualDelay(_ policy: Policy) -> Nanoseconds { min(lastDelay, policy.lateReplyTimeout) * 2 }
 
     /// The time at which the connection is considered dead, unless a reply arrives first.
@@ -51,8 +48,8 @@ struct CommandsInFlight: Sendable {
         silentSince + policy.silenceTimeout
     }
 
-    /// Whether a background write is in flight, that is, a write whose reply no broadcast waits for. It may be a
-    /// release, a job's record, or the data-loss marker.
+    /// Whether a release, a job's record or the data-loss marker is being written in the background, with no broadcast
+    /// waiting for the reply.
     func hasUnawaitedWrites(includingLate: Bool) -> Bool {
         let first = includingLate ? 0 : timedOut
         return (first..<all.count).contains { index in
@@ -104,8 +101,7 @@ struct CommandsInFlight: Sendable {
             index -= 1
             all[index].deadline = now + policy.nodeTimeout
         }
-        // If these are the only commands in flight, measure the node's silence from now. They have only just been
-        // written to the connection, so the node had nothing to answer before.
+        // If every command's timeout was restarted, measure the node's silence from now too.
         if index == 0 { lastAnswerAt = now }
     }
 }

@@ -1,13 +1,16 @@
 /// Tracks whether a node rejects this client's settings: the user, password, database or certificates.
 ///
 /// A client with wrong settings should give up, because retrying does not help. But a node may also deny access briefly
-/// while an operator changes a user, and running leaders must survive that. The rule: *if the node has never accepted
-/// this client, a denial is final at once. Otherwise the denial becomes final after ``grace``.*
+/// while an operator edits an account, and that must not stop a running leader. So the client gives up only after a
+/// *final* denial.
+///
+/// The rule: *if the node has never accepted this client, a denial is final at once. Otherwise the denial becomes final
+/// after ``grace``.*
 struct Denial: Sendable {
     static let grace = Nanoseconds.seconds(30)
 
     private var wasAccepted = false
-    /// When the denial becomes final; the distant future while the node is not rejecting this client.
+    /// The time at which this client stops treating the denial as temporary; `distantFuture` if there is no denial.
     private(set) var finalAt = Instant.distantFuture
 
     mutating func recordAcceptance() {

@@ -6,8 +6,7 @@ struct Dial: Sendable {
     var error: String?
 }
 
-/// The dials (connection attempts) to one node that are in progress. The command connection, primary checks and the
-/// subscription connection all use a dialer.
+/// The dials (connection attempts) to one node that are in progress.
 ///
 /// A dial that hangs has two possible causes, and the client cannot tell them apart:
 ///
@@ -18,19 +17,19 @@ struct Dial: Sendable {
 /// that reaches a primary cancels the others.* A dial that has exceeded the timeout is called *late*. The oldest dial
 /// stays open for up to 30 s.
 ///
-/// For example, a server hangs from 0 s, and dials begin at 1 s, 3 s and 5 s. If the server resumes at 6 s, the dial
-/// from 1 s succeeds. If its address moves at 6 s instead, the dial from 7 s succeeds.
+/// For example, a server hangs from 0 s, and dials begin every 2 s: at 1 s, 3 s, 5 s and so on. If the server resumes
+/// at 6 s, the dial from 1 s succeeds. If the server is replaced at 6 s instead, the dial from 7 s succeeds.
 struct Dialer: Sendable {
-    /// The maximum number of open dials (connection attempts). The dialer keeps the oldest dial and the three newest. A
-    /// dial therefore stays open for several connect timeouts, so that even a new server with a slow handshake can be
-    /// reached.
+    /// The maximum number of open dials (connection attempts). At this limit, a new dial cancels the second oldest.
+    /// That dial has been open for several connect timeouts by then, which leaves time even for a slow handshake.
     static let capacity = 4
 
     private let node: Int
     private var lastID: ConnectionID
-    /// The open dials, oldest first.
+    /// The connection attempts in progress, oldest first.
     private var open: [Dial] = []
-    /// When the newest dial exceeds the connect timeout; nil if that has already happened, or the dial has finished.
+    /// The time at which the newest connection attempt exceeds the connect timeout. Nil once that attempt has finished
+    /// or has been marked as late.
     private(set) var lateAt: Instant?
     /// Whether the last connection attempt finished only after the connect timeout. If so, the node is known to be
     /// slow, and the next attempt that exceeds the timeout is not treated as an outage.
@@ -43,7 +42,8 @@ struct Dialer: Sendable {
         lastID = ConnectionID(number: 0, role: role)
     }
 
-    /// When the oldest open dial must be cancelled; the distant future if no dial is open.
+    /// Returns the time at which the oldest connection attempt must be cancelled, or the distant future if none is
+    /// open.
     func expiry(_ policy: Policy) -> Instant {
         open.isEmpty ? .distantFuture : open[0].startedAt + policy.silenceTimeout
     }
@@ -61,22 +61,22 @@ struct Dialer: Sendable {
         open[index].error = open[index].error ?? text
     }
 
-    /// Removes and returns a dial that has succeeded or failed; nil if the dial was already cancelled.
+    /// Removes and returns a connection attempt that has succeeded or failed. Returns nil if it was already cancelled.
     mutating func take(_ id: ConnectionID, at context: borrowing Context) -> Dial? {
         guard let index = open.firstIndex(where: { $0.id == id }) else { return nil }
         isSlow = open[index].startedAt + context.policy.dialTimeout(of: node) < context.now
         return remove(at: index)
     }
 
-    /// Returns the newest connection attempt if it has exceeded the connect timeout by `instant`. The attempt stays
-    /// open, but is marked as late, so that it is returned only once.
+    /// Returns the newest connection attempt if its connect timeout has expired at `instant`. The attempt stays open,
+    /// but is returned only once.
     mutating func markLate(at instant: Instant) -> Dial? {
         guard let lateAt, lateAt <= instant else { return nil }
         self.lateAt = nil
         return open.last
     }
 
-    /// Cancels the oldest dial. Call this when ``expiry(_:)`` is reached.
+    /// Cancels the oldest connection attempt. Call this when ``expiry(_:)`` is reached.
     mutating func endOldest(_ batch: inout Batch) {
         isSlow = false
         batch.directives.append(.endDial(node: node, remove(at: 0).id))
@@ -91,9 +91,8 @@ struct Dialer: Sendable {
         return open.remove(at: index)
     }
 
-    /// Sets ``retryAt`` after a dial has failed. The backoff is measured from the start of that dial, so a dial that
-    /// hung is retried at once. This matters after a failover, when holders must reconnect quickly to reclaim their
-    /// keys.
+    /// Sets ``retryAt`` after a failed connection attempt. The backoff counts from the attempt's start, so an attempt
+    /// that hung is retried at once. This lets holders reclaim their keys quickly after a failover.
     mutating func backOff(from start: Instant, at context: inout Context) {
         let delay = min(backoff.nextDelay(random: context.random()), context.policy.probeInterval)
         retryAt = max(start + delay, context.now)

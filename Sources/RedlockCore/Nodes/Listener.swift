@@ -1,12 +1,11 @@
 /// A second connection to a node, which notifies waiters of releases. It subscribes to the channels of the resources
 /// that requests are waiting for.
 ///
-///     idle → connecting → ready → backing off → connecting → …
-///
-/// The listener returns to idle when no request has waited for a while, or when the node's command connection closes.
+/// After a failure, the listener reconnects with a backoff. It becomes idle when no request has waited for a while, or
+/// when the node's command connection closes.
 ///
 /// The listener is only an optimization: without notifications, waiters poll. Connecting is therefore not urgent, and
-/// the listener never starts a second dial in parallel with a slow one.
+/// the listener never starts a second connection attempt in parallel with a slow one.
 struct Listener: Sendable {
     private enum State {
         case idle
@@ -21,10 +20,10 @@ struct Listener: Sendable {
     /// The subscriptions that the node has not answered yet, oldest first. Each is identified by the ``LocalQueue``
     /// (this process's waiters for one lock) that requested it.
     private var unanswered = Deque<LocalQueueID>()
-    /// When to retry after the node has refused a subscription on this connection; nil if none was refused.
+    /// The time at which to retry a refused subscription; nil if the node has refused none on this connection.
     private var deniedUntil: Instant?
     /// Whether notifications from this node are failing. Set when a subscription is refused, the connection breaks, or
-    /// a dial fails or times out. Cleared when the node confirms a subscription again.
+    /// a connection attempt fails or times out. Cleared when the node confirms a subscription again.
     private(set) var isFailing = false
 
     init(node: Int) {
@@ -35,7 +34,7 @@ struct Listener: Sendable {
     var isIdle: Bool { if case .idle = state { true } else { false } }
     var isReady: Bool { if case .ready = state { true } else { false } }
 
-    /// When the listener next needs ``handleTimer(_:)``.
+    /// Returns the time at which ``handleTimer(_:)`` must next be called.
     func deadline(_ policy: Policy) -> Instant {
         switch state {
         case .idle: .distantFuture
@@ -82,8 +81,8 @@ struct Listener: Sendable {
         guard isReady, deniedUntil == nil else { return false }
         let names = key.names
         for (position, name) in names.enumerated() {
-            // A lock on several resources subscribes to one channel for each. Pass only the last channel's reply to the
-            // local queue, so that the queue gets one result for the whole lock.
+            // Each resource of a lock has its own channel. The waiters need only one result for the whole lock, so they
+            // get only the reply to the last subscription.
             unanswered.append(position == names.count - 1 ? id : .none)
             batch.directives.append(.subscribe(key: name.bytes, node: node))
         }

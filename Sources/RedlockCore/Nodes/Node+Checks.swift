@@ -4,9 +4,10 @@
 // - A *probe* reads the server's identity and data-loss marker (``DataLossTracker``).
 // - A ``PrimaryCheck`` tests whether a new connection reaches the same server.
 //
-// The rule: *send a due check just before the next lock command, so that the check's reply arrives before the vote.
-// When there are no lock commands, a timer sends the checks, but only while the client depends on the server, for
-// example for a lease.* A stalled node gets no clock sample and no probe, which would only add to its load.
+// The rule: *when a check is due, send it just before the next lock command, so that its reply arrives before the
+// vote.* A timer also sends checks while the client depends on the server, for example for a lease.
+//
+// Clock samples and probes pause while a node is stalled (not replying in time). They would only add to its load.
 //
 // All methods here require the state `connected`, so a method that disconnects must return at once.
 
@@ -30,14 +31,14 @@ extension Node {
 
     mutating func sendChecks(before vote: PendingCommand.Content, into batch: inout Batch) {
         if sampleDeadline(batch.policy) <= batch.now { sampleClock(&batch) }
-        // Before a renewal, check the server for data loss (a probe), unless the last probe is very recent. If the
-        // renewal finds its key missing, the client then already knows whether the node has lost data.
+        // Check the server for data loss before a renewal, unless the last check is very recent. If the renewal finds
+        // its key missing, the client then knows whether a data loss explains that.
         probeIfDue(maximumAge: vote.command.isExtension ? Limits.probeIntervalOfRenewals : .forever, into: &batch)
         confirmIfDue(&batch)
     }
 
-    /// Processes the handshake of a new connection, and sends the first commands. The releases in the outbox are sent
-    /// before any command that may set a key.
+    /// Processes the handshake of a new connection, and sends the first commands. Unanswered releases from the
+    /// ``Outbox`` are sent before any command that may set a key.
     mutating func sendOpeningCommands(after info: ServerInfo, askedAt: Instant, into batch: inout Batch) {
         let lastChange = trust.lossTracker.changeSeenAt
         let markerChange = observe(info, isHandshake: true, askedAt: askedAt, into: &batch)
@@ -51,7 +52,8 @@ extension Node {
         handleDataLoss(since: lastChange, into: &batch)
     }
 
-    /// Handles the reply to a clock sample, a probe or a write of the data-loss marker. Ignores other replies.
+    /// Handles the reply to a clock query, an identity query, or a write of the ``DataLossMarker``. Ignores other
+    /// replies.
     mutating func handleCheck(_ sent: PendingCommand, answer: Answer, into batch: inout Batch) {
         switch sent.command.operation {
         case .ask(.clock):
@@ -124,9 +126,8 @@ extension Node {
             let lastChange = trust.lossTracker.changeSeenAt
             let markerChange = observe(info, isHandshake: false, askedAt: sentAt, into: &batch)
             if !trust.needsPrimaryCheck(batch.policy) { trust.primaryCheck.confirm(at: sentAt) }
-            // Write the data-loss marker if the node has no valid one, unless this probe was sent to verify our
-            // previous write. A node that rejects the write would otherwise cause an endless loop. The next regular
-            // probe retries the write.
+            // The client writes the data-loss marker, and then reads it back with a probe. If the write failed, leave
+            // the retry to the next regular probe. Retrying now would loop forever on a node that rejects writes.
             let wasReadBack = exchange(&connection.isReadingBack, with: false)
             if let markerChange, !wasReadBack { writeMarker(markerChange, into: &batch) }
             handleDataLoss(since: lastChange, into: &batch)
@@ -152,8 +153,8 @@ extension Node {
     /// Reacts to a data loss, if the last handshake or probe has revealed one. First resends the recent writes, and
     /// then tells the holders to reclaim their keys.
     ///
-    /// The order matters. The data loss may have undone a release, and the old key would then block the current
-    /// holder's reclaim.
+    /// The order matters: a lost release leaves the previous holder's key on the node. The resent release must delete
+    /// that key first.
     private mutating func handleDataLoss(since lastChange: Instant, into batch: inout Batch) {
         guard batch.policy.quarantines, lastChange < trust.lossTracker.changeSeenAt else { return }
         resend(outbox.takeAnswered(), into: &batch)
@@ -164,8 +165,8 @@ extension Node {
 // MARK: - Primary checks
 
 extension Node {
-    /// The time from which a silent connection may be replaced. If a new connection is started after this time and
-    /// succeeds, the server is alive. The old connection must then be dead (for example, dropped by a NAT).
+    /// The instant from which a silent connection may be replaced. If the server answers on a connection that was
+    /// started after this instant, the silent connection is considered dead. A NAT may have dropped it, for example.
     private func replaceableFrom(_ policy: Policy) -> Instant {
         guard inFlight.isStalled else { return .distantFuture }
         // Wait longer if this connection is new and its first commands are still unanswered. The server is then
@@ -179,9 +180,8 @@ extension Node {
         guard dialer.lateAt == nil else { return .distantFuture }
         let forReplacement = trust.primaryCheck.due(from: replaceableFrom(policy), policy: policy)
         guard trust.needsPrimaryCheck(policy) else { return forReplacement }
-        // Give a slow server extra time to reply before opening a new connection, but only until `latest`. The silence
-        // may also mean a failover, and a holder must then restore its key on the new primary before that server starts
-        // to grant locks.
+        // A silent server may just be slow, so give it extra time to reply before opening a new connection. `latest`
+        // caps this wait: after a failover, holders must reclaim their keys before the new primary grants locks.
         let latest = inFlight.lastAnswerAt + policy.times.reaction * 2 / 3
         let overdueAt = max(
             inFlight.waitingSince + policy.dialSpacing, min(inFlight.waitingSince + inFlight.usualDelay(policy), latest)
@@ -193,12 +193,12 @@ extension Node {
         if primaryCheckDeadline(batch.policy) <= batch.now { dialer.dial(&batch) }
     }
 
-    /// Completes a primary check whose dial has reached a primary. Closes the open connection if it is dead or leads to
-    /// a different server. Otherwise confirms that the connected server is still the primary.
+    /// Completes a ``PrimaryCheck`` by comparing the new connection (`dial`) with the old one. Confirms the primary if
+    /// both reach the same server and the old connection is alive. Otherwise disconnects.
     mutating func confirmOrDisconnect(by dial: Dial, info: ServerInfo, into batch: inout Batch) {
         guard let seen = trust.lossTracker.seen else { return }
-        // Compare the server names too, to tell a PostgreSQL server from a copy of it. `isUnchanged` may miss the
-        // difference, because this connection to PostgreSQL does not read the data-loss marker.
+        // On PostgreSQL, the new connection does not read the data-loss marker, so `isUnchanged` may mistake a copy of
+        // the server for the original. Compare the server names too.
         let isSameProcess = info.name == nil || seen.name == nil || info.name == seen.name
         guard isSameProcess, trust.lossTracker.isUnchanged(info) else {
             // If another server has taken over, invalidate the data-loss marker on the old server, which will miss all
@@ -218,13 +218,11 @@ extension Node {
         forgetFailedPrimaryChecks(at: batch.context)
     }
 
-    /// Handles a primary check that could not open a new connection. The existing connection stays open, because
+    /// Handles a ``PrimaryCheck`` that could not open a new connection. The existing connection stays open, because
     /// releases still use it.
     ///
-    /// The commands that are waiting for the check fail, except in two cases:
-    ///
-    /// - The server is just slow, so the next dial may succeed.
-    /// - A probe on the existing connection can still confirm the primary.
+    /// The unsent commands in `queued` fail, unless the server is just slow or the existing connection can still
+    /// confirm that the server is the primary.
     mutating func failPrimaryCheck(reason: String, isDenied: Bool, into batch: inout Batch) {
         let isSlow = inFlight.isStalled || inFlight.lastDelay > batch.policy.nodeTimeout
         guard !queued.isEmpty, !isSlow else { return }

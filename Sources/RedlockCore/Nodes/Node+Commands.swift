@@ -8,8 +8,8 @@ extension Node {
         case queued
         /// The command is a release that is not sent now: it either waits in the ``Outbox`` or is unnecessary.
         case notAsked
-        /// The command was not sent, and the caller counts this failure as the node's vote. If the failure is
-        /// `timedOut`, the command stays queued, and is sent once the node has answered its overdue commands.
+        /// The command cannot be sent now, and this failure counts as the node's vote. With `timedOut`, the command
+        /// stays queued, and may still be sent once the node has caught up on its replies.
         case failed(Vote.Failure)
     }
 
@@ -52,10 +52,11 @@ extension Node {
         case .down: return .failed(unreachable)
         case .starting: return enqueue(pending)
         case .stalled, .silent:
-            // The node is stalled. Fail an acquire at once, because the attempt would run out of time in the queue.
+            // The node is stalled: an earlier command has timed out. Fail an acquire at once, because the attempt would
+            // run out of time while it waits to be sent.
             if content.command.isAcquire || content.isOptionalRepair { return .failed(.stalled) }
-            // Queue the command until the node has answered its overdue commands. The exception is a command that
-            // restores a key after a data loss. It is sent at once, to arrive before the node grants locks again.
+            // Queue the command until the node has caught up. A renewal that restores a lost key skips the queue: the
+            // key must be back before the node grants locks again.
             guard isRepair else {
                 queued.append(pending)
                 _ = queued.markLate()
@@ -97,14 +98,14 @@ extension Node {
     }
 
     /// Sends the queued commands in order. Stops at the first command that must wait until the server is confirmed as
-    /// the primary again (``PrimaryCheck``). Sends nothing while the node is stalled.
+    /// the primary again (``PrimaryCheck``). Sends nothing while the node is stalled (late with its replies).
     ///
     /// - Parameter isWanted: Whether a command is still needed.
     mutating func sendQueued(isWanted: (Purpose) -> Bool, into batch: inout Batch) {
         guard !queued.isEmpty, isConnected, !inFlight.isStalled else { return }
-        // If a probe (a request for the server's info) is due, send it first. Votes count only if the server was
-        // recently confirmed as the primary, and on a slow node that confirmation may expire before they arrive. The
-        // probe's reply arrives just before the votes, and can renew the confirmation.
+        // Votes count only if the server was recently confirmed as the primary. On a slow node, that confirmation could
+        // expire before the votes arrive. So first send any due probe (a request for the server's info), whose reply
+        // can renew the confirmation.
         probeIfDue(into: &batch)
         while !queued.isEmpty, trust.isConfirmed(at: queued.since, policy: batch.policy) {
             let (pending, wasLate) = queued.removeFirst()
@@ -119,7 +120,7 @@ extension Node {
         }
     }
 
-    /// Sends a command to this node alone.
+    /// Sends a command to this node, and records it as in flight.
     mutating func send(_ content: PendingCommand.Content, for broadcast: BroadcastID? = nil, into batch: inout Batch) {
         inFlight.append(PendingCommand(content, broadcast: broadcast, at: batch.context))
         batch.directives.append(.send(content.command, to: index))
@@ -207,8 +208,8 @@ extension Node {
         for write in writes { send(write, into: &batch) }
     }
 
-    /// When to retry releases from the outbox. Retries are suspended while the node is stalled, because they would only
-    /// add to its load.
+    /// The time at which the releases in the outbox are next retried. A node that is stalled (late with its replies)
+    /// gets no retries, because they would only add to its load.
     var retryDeadline: Instant { inFlight.isStalled ? .distantFuture : outbox.nextRetry }
 
     /// Whether a shutdown with the deadline `end` should wait for this node, because a write is still being delivered

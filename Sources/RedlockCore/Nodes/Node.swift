@@ -14,19 +14,18 @@
 ///
 /// Two parts are stored outside the state:
 ///
-/// - The ``Dialer``, because primary checks dial even while the node is connected.
+/// - The ``Dialer``, because a ``PrimaryCheck`` may open a second connection while the node is connected.
 /// - ``NodeTrust``, because a quarantine outlives connections.
 struct Node: Sendable {
     enum State: Sendable {
         case idle
-        /// The first dial to the node is in progress. Commands are queued until it finishes.
+        /// The first connection attempt is in progress. Commands wait until it finishes.
         case starting(until: Instant)
         case connected(OpenConnection)
         case disconnected(Downtime)
     }
 
-    /// A period without a connection. It starts when a connection closes or the first dial fails, and lasts until the
-    /// next connection opens.
+    /// A period without a connection. It starts when a connection closes or the first connection attempt fails.
     struct Downtime: Sendable {
         /// The error message of the latest failure.
         let reason: String
@@ -90,12 +89,12 @@ extension Node {
         enum Status: Equatable, Sendable {
             /// The node replies in time. A command may still have to wait for a ``PrimaryCheck``.
             case ready
-            /// The first dial to the node is in progress. Commands are queued until it finishes.
+            /// The first connection attempt is in progress. Commands wait until it finishes.
             case starting
             /// Commands to the node have timed out. Attempts skip the node, and other commands are queued until it has
             /// caught up.
             case stalled
-            /// The node is stalled, and has sent no reply at all for the whole late-reply timeout.
+            /// Commands to the node have timed out, and no reply at all has arrived for the whole late-reply timeout.
             case silent
             /// The node is not connected, so commands fail at once. Waiting for a reconnect could take long, and the
             /// attempt's keys on the other nodes would block other clients for that time.
@@ -106,18 +105,18 @@ extension Node {
         }
 
         let status: Status
-        /// The time until which requests wait for the node's outage to end. There are two special values:
+        /// The time by which the node's outage is expected to end. There are two special values:
         ///
-        /// - The distant past: there is no outage.
-        /// - The distant future: requests have given up waiting for the node.
+        /// - `distantPast`: there is no outage.
+        /// - `distantFuture`: the node is not expected back, so requests do not wait for it.
         let expectedBy: Instant
         /// The end of the node's quarantine; see ``NodeTrust/grantsCountFrom(for:at:)``.
         let trustedFrom: Instant
 
         /// The earliest time at which the node is expected to grant locks again, after any outage and quarantine.
         ///
-        /// - Parameter limit: The time until which the request can wait. An outage may end at any moment, so it is
-        ///   assumed to be over by then. A quarantine has a fixed end, which may be later than `limit`.
+        /// - Parameter limit: The end of the request's wait. It caps the expected end of a temporary outage, but not
+        ///   the end of a quarantine.
         func grantsFrom(waitingUntil limit: Instant) -> Instant {
             expectedBy == .distantFuture ? expectedBy : max(min(expectedBy, limit), trustedFrom)
         }
@@ -145,9 +144,8 @@ extension Node {
             return result(.alias, expectedBy: .distantFuture)
         case .connected(let connection):
             let outageStart = connection.unconfirmedSince ?? inFlight.outageStart(context.policy)
-            // Report an outage if commands have been queued for longer than the connect timeout. They may be waiting
-            // for a new connection that confirms the primary, which can be slow on a SQL server. The outage makes
-            // requests keep waiting until that connection attempt times out.
+            // A ``PrimaryCheck`` may be slow to connect to a SQL server. If commands have waited longer than
+            // `connectTimeout`, report a temporary outage. Requests then keep waiting instead of failing.
             let primaryCheckEnd = queued.since + context.policy.connectTimeout < now ? dialer.lateAt : nil
             let end = outageStart.map { $0 + context.policy.outageWindow } ?? primaryCheckEnd
             guard inFlight.isStalled else { return result(.ready, expectedBy: end) }
@@ -156,11 +154,9 @@ extension Node {
         }
     }
 
-    /// Runs after every input. Sends the queued commands that are ready, and sets a flag if the node's availability has
-    /// changed.
+    /// Runs after every input. Sends the queued commands that are ready, and updates `batch.hasAvailabilityChanged`.
     ///
-    /// The comparison uses ``Workload/longestJob``, whose quarantine ends last. With another workload, it would miss
-    /// changes that affect only a longer quarantine.
+    /// - Parameter before: The previous availability for ``Workload/longestJob``, which has the longest quarantine.
     mutating func finishInput(
         availabilityBefore before: Availability, isWanted: (Purpose) -> Bool, into batch: inout Batch
     ) {
@@ -172,15 +168,15 @@ extension Node {
 // MARK: - Connecting
 
 extension Node {
-    /// Starts the first dial (idle → starting).
+    /// Starts the first connection attempt, if the node is idle.
     mutating func start(_ batch: inout Batch) {
         guard case .idle = state else { return }
         state = .starting(until: batch.now + batch.policy.dialTimeout(of: index))
         dialer.dial(&batch)
     }
 
-    /// Handles the handshake of any dial to this node, including the listener's. Dials that were already cancelled are
-    /// ignored.
+    /// Handles the handshake of a new connection, whether for commands or for subscriptions. Ignores the handshake if
+    /// the connection attempt was cancelled.
     mutating func handleHandshake(_ handshake: Handshake, on id: ConnectionID, into batch: inout Batch) {
         guard let dial = dialer.take(id, at: batch.context) else {
             return listener.handleHandshake(on: id, into: &batch)
@@ -195,7 +191,7 @@ extension Node {
             // primary. It cannot be a leftover reconnect attempt: those are cancelled when a connection opens.
             let canSelect = !isConnected || batch.policy.stores[index].canSelectAnyDial
             if isConnected { confirmOrDisconnect(by: dial, info: info, into: &batch) }
-            // If this dial cannot become the command connection, leave the switch, and close the dial below.
+            // If the new connection will not be used for commands, `endDial` below closes it.
             guard canSelect, !isConnected else { break }
             guard let permission = info.missingPermission, batch.policy.quarantines else {
                 return select(dial, info: info, into: &batch)
@@ -206,19 +202,18 @@ extension Node {
         batch.directives.append(.endDial(node: index, id))
     }
 
-    /// Makes the dial the node's command connection (starting or disconnected → connected).
+    /// Starts to use a newly opened connection for the node's commands.
     private mutating func select(_ dial: Dial, info: ServerInfo, into batch: inout Batch) {
         batch.directives.append(.select(node: index, dial.id))
         state = .connected(OpenConnection(dial, at: batch.now))
         connectionDenial.recordAcceptance()
         batch.report(.connected(node: index))
-        // Use the start of the dial as the timestamp of the server info, because the server may have produced the info
-        // long before the reply arrived.
+        // The exact age of `info` is unknown, so assume the worst: the server produced it right after the DNS lookup.
         sendOpeningCommands(after: info, askedAt: dial.startedAt + info.lookupTime, into: &batch)
     }
 
-    /// Handles a dial that has exceeded the connect timeout. The dial stays open, but is treated as failed, unless the
-    /// node is known to be slow to connect.
+    /// Handles a connection attempt that has exceeded its timeout. The attempt continues in the background. Meanwhile
+    /// it counts as failed, unless the node is known to be slow to connect.
     private mutating func handleLate(_ dial: Dial, into batch: inout Batch) {
         guard !dialer.isSlow else {
             trust.primaryCheck.recordDial(at: dial.startedAt)
@@ -228,15 +223,15 @@ extension Node {
         handleFailure(of: dial, reason: reason, kind: dial.error == nil ? .unreachable : .turnedAway, into: &batch)
     }
 
-    /// Handles a failed dial (starting or disconnected → disconnected). If the node is connected, only the primary
-    /// check fails, and the connection stays open.
+    /// Handles a failed connection attempt. If the attempt was a second connection for a ``PrimaryCheck``, only that
+    /// check fails, and the node stays connected.
     private mutating func handleFailure(of dial: Dial, reason: String, kind: Outage, into batch: inout Batch) {
         trust.primaryCheck.recordDial(at: dial.startedAt)
         guard !isConnected else { return failPrimaryCheck(reason: reason, isDenied: kind == .denied, into: &batch) }
         fail(queued.removeAll(), with: .unreachable(reason), into: &batch)
         dialer.backOff(from: dial.startedAt, at: &batch.context)
-        // Decide whether requests should wait for this node to come back. They wait if the node was reached before, is
-        // starting up, or is slow to connect. Any other node may have been down for a long time.
+        // Let requests wait for this node only if it is likely to come up soon: it has answered before, is starting up,
+        // or is slow to connect.
         let isLate = dial.startedAt + batch.policy.dialTimeout(of: index) <= batch.now
         let isExpected = trust.lossTracker.seen != nil || kind == .notReady || isLate
         let end = downtime?.expectedBack ?? dial.startedAt + batch.policy.outageWindow
@@ -247,7 +242,7 @@ extension Node {
 // MARK: - Disconnecting
 
 extension Node {
-    /// Handles a closed connection or a failed dial, whether for commands or for subscriptions.
+    /// Handles a closed connection or a failed connection attempt, whether for commands or for subscriptions.
     mutating func handleDisconnect(of id: ConnectionID, reason: String, kind: Outage, into batch: inout Batch) {
         if id == connectionID {
             endConnection(reason: reason, kind: kind, into: &batch)
@@ -275,9 +270,9 @@ extension Node {
         state = .disconnected(Downtime(reason: reason, kind: kind, hasFailedDial: !isConnected, expectedBack: end))
     }
 
-    /// Cleans up after the command connection has closed (connected → disconnected).
+    /// Cleans up after the command connection has closed.
     private mutating func endConnection(reason: String, kind: Outage, into batch: inout Batch) {
-        // Close the dials and the subscription connection too, because the same fault may have broken them silently.
+        // Close the node's other connections too, because the same fault may have broken them silently.
         dialer.endAll(&batch)
         listener.stop(&batch)
         dialer.backOff(afterConnectionSince: connection.openedAt, at: &batch.context)
@@ -294,7 +289,7 @@ extension Node {
         fail(unanswered + queued.removeAll(), with: .connectionLost(reason), into: &batch)
     }
 
-    /// Closes the connection and cancels the dials permanently. Commands without a reply fail.
+    /// Disconnects from the node permanently. All unanswered commands fail.
     mutating func close(_ batch: inout Batch) {
         // Resend the unanswered releases with the full script source. If the server has not cached the script, the
         // originals fail with NOSCRIPT, and this client cannot retry them after it has shut down.
@@ -312,7 +307,7 @@ extension Node {
 // MARK: - Time
 
 extension Node {
-    /// When the node next needs ``handleNextDue(isHolding:receivedUntil:into:)``.
+    /// Returns the time at which ``handleNextDue(isHolding:receivedUntil:into:)`` must next be called.
     ///
     /// - Parameter isHolding: Whether this client holds a lease. If so, the server is checked periodically, even while
     ///   no lock commands are sent.

@@ -8,11 +8,10 @@ struct Nodes: Sendable {
     enum Event: Sendable {
         /// A command has timed out, or will get no reply.
         case failed(Purpose, Vote.Failure)
-        /// An acquire was reported as timed out while it waited in the node's queue. The acquire has now been sent
-        /// after all, so its vote is pending again.
+        /// The client has sent an acquire late, after reporting it as timed out. So the node may still vote.
         case pendingAgain(Purpose)
-        /// The node's clock has jumped ahead, so its keys may expire early by this amount. A data loss is reported with
-        /// the amount `forever`.
+        /// The node's keys may expire early by this amount: the size of a forward clock jump, or `forever` after a data
+        /// loss.
         case keysShortened(by: Nanoseconds)
         /// The node now accepts subscriptions.
         case listening
@@ -26,13 +25,13 @@ struct Nodes: Sendable {
 
     let all: NodeSet
     private var nodes: [Node]
-    /// When the latest data loss on any node was noticed. Cached here, because every vote needs this value.
+    /// The time at which this client last noticed a data loss on any node. Cached, because every vote needs it.
     private var lastLossAt = Instant.distantPast
     private(set) var wantsSubscriptions = false
     /// When to close the subscription connections because they are unused.
     private var listenersCloseAt = Instant.distantFuture
     private var broadcasts: UInt64 = 0
-    /// The total number of commands in all broadcasts so far, counted once per node.
+    /// The number of commands broadcast so far. A command for three nodes counts three times.
     private(set) var commands = 0
 
     init(_ nodes: [Node]) {
@@ -40,9 +39,9 @@ struct Nodes: Sendable {
         self.nodes = nodes
     }
 
-    /// Passes an input to a node, and then updates aliases, queued commands, the listener and the recovery time.
+    /// Lets the closure `input` change a node, and then updates the state that depends on that node.
     ///
-    /// - Parameter isWanted: Whether a queued command is still needed.
+    /// - Parameter isWanted: Whether an unsent command is still needed.
     mutating func update<Result>(
         _ node: Int, isWanted: (Purpose) -> Bool, in batch: inout Batch, by input: (inout Node, inout Batch) -> Result
     ) -> Result {
@@ -64,13 +63,10 @@ struct Nodes: Sendable {
     }
 
     /// Sends a command to the target nodes. Returns the nodes that were asked, and the nodes that failed at once. The
-    /// caller counts those failures as votes after this call, so that a round is not decided before all its commands
-    /// are sent.
+    /// caller records the failures afterward, so that no round is decided before all its commands are sent.
     ///
-    /// There are two special cases:
-    ///
-    /// - A release for an unreachable node is kept in the outbox. That node is in neither `asked` nor `failed`.
-    /// - A stalled node is in `failed`, even if it queues the command to send it later.
+    /// A node in `failed` may still get the command later. A release for an unreachable node waits in the ``Outbox``,
+    /// and that node is in neither result.
     @discardableResult
     mutating func broadcast(
         _ command: Command, to targets: NodeSet, purpose: Purpose, for workload: Workload = .request,
@@ -115,8 +111,8 @@ extension Nodes {
         }
     }
 
-    /// The earliest time at which enough nodes are expected to be able to grant a lock. Returns the current time if
-    /// there is no outage, or if the outage is expected to last beyond `limit`.
+    /// Returns the time until which a request should wait for enough nodes to become available. Returns the current
+    /// time if waiting is pointless: either there is no outage, or the outage is expected to last beyond `limit`.
     func outageEnd(for workload: Workload, limit: Instant, at context: borrowing Context) -> Instant {
         func grantsFrom(_ node: Int) -> Instant {
             nodes[node].availability(for: workload, at: context).grantsFrom(waitingUntil: limit)
@@ -135,22 +131,21 @@ extension Nodes {
         return changes.filter { $0 <= limit && canWin(at: $0) }.min() ?? context.now
     }
 
-    /// Whether any node has been in quarantine since `instant`. For a job, also true if any node has been recovering
-    /// from a data loss since then.
+    /// Whether any node has been in quarantine since `instant`. For a job, the recovery period after a data loss also
+    /// counts as a quarantine.
     func hasHadQuarantine(since instant: Instant, for workload: Workload, policy: Policy) -> Bool {
         (workload.isJob && instant < recoveryEnd(for: workload, policy: policy))
             || all.contains { quarantine(of: $0, for: workload, at: instant, policy: policy) != nil }
     }
 
-    /// Whether the nodes have capacity for another attempt or renewal. True in either of two cases:
+    /// Whether another attempt or renewal may begin. It is enough that a quorum of nodes is below the in-flight limit,
+    /// so a slow minority does not limit throughput.
     ///
-    /// - A quorum of nodes is below the in-flight limit. A slow minority therefore does not limit throughput.
-    /// - Fewer than a quorum are up. The attempt then begins and reports the outage at once.
+    /// If too many nodes are down for a quorum, the attempt may also begin, so that it fails at once.
     ///
     /// - Parameters:
-    ///   - waitsForStalled: If true, a node also counts as busy while it is stalled or waits for a primary check. The
-    ///     backlog then waits for a stall to end, instead of failing all its requests. If false, stalls are ignored
-    ///     while every node is below its limit.
+    ///   - waitsForStalled: Whether a node with unsent or timed-out commands counts as busy even below its limit.
+    ///     New requests then wait in this client instead of failing.
     ///   - isRenewal: See ``Node/isFull(forRenewal:)``.
     func hasCapacity(at context: borrowing Context, waitsForStalled: Bool, isRenewal: Bool = false) -> Bool {
         if !waitsForStalled, all.allSatisfy({ nodes[$0].waitingCount < nodes[$0].limit.size }) { return true }
@@ -160,12 +155,12 @@ extension Nodes {
             switch nodes[node].availability(at: context).status {
             case .down, .alias: present.remove(node)
             case _ where nodes[node].awaitsReclaims(at: context):
-                // After a data loss, use the highest in-flight limit. All reclaims must reach the node before the
-                // quarantine ends, so there is no time to raise the limit gradually.
+                // The node has lost data, and holders must restore their keys before its quarantine ends. There is no
+                // time to raise the in-flight limit gradually, so use the highest limit.
                 busy[node] = nodes[node].waitingCount >= context.policy.inFlightLimit.upperBound
             case .stalled, .silent: busy.insert(node)
             case .ready, .starting:
-                // A node with queued commands is busy too, because an attempt would run out of time in that queue.
+                // Unsent commands also make a node busy, because an attempt would time out while waiting behind them.
                 busy[node] = nodes[node].isFull(forRenewal: isRenewal) || waitsForStalled && !nodes[node].queued.isEmpty
             }
         }
@@ -173,8 +168,7 @@ extension Nodes {
         return context.policy.quorum.isMet(by: free) || !context.policy.quorum.isMet(by: present)
     }
 
-    /// Returns a failure for each node: unreachable, stalled or overloaded. The failures are reported when an attempt
-    /// or a renewal was never sent, because too few nodes could take more commands.
+    /// Returns a failure for each node, to explain why an attempt or a renewal could not be sent.
     func failuresWithoutCapacity(at context: borrowing Context) -> [NodeFailure] {
         all.map { node in
             switch nodes[node].availability(at: context).status {
@@ -185,7 +179,7 @@ extension Nodes {
         }
     }
 
-    /// The latest deadline of the initial dials to the nodes; nil if all initial dials have finished.
+    /// The latest connect deadline among the nodes in the state `starting`; nil if no node is in that state.
     var firstDialsDeadline: Instant? {
         all.lazy.compactMap {
             if case .starting(let end) = nodes[$0].state { end } else { nil }
@@ -224,12 +218,12 @@ extension Nodes {
         nodes[node].trust.lossTracker.quarantine(for: workload, policy: policy)
     }
 
-    /// The recovery period after the node's last data loss, even if it has already ended.
+    /// The period from the node's last data loss until all lost leases have expired. It may be in the past.
     func recovery(of node: Int, for workload: Workload, policy: Policy) -> Quarantine {
         nodes[node].trust.lossTracker.recovery(for: workload, policy: policy)
     }
 
-    /// The time at which all nodes have finished recovering from data loss.
+    /// The time by which all leases that any node may have lost will have expired.
     private func recoveryEnd(for workload: Workload, policy: Policy) -> Instant {
         lastLossAt + policy.times.raised(for: workload).recovery
     }
@@ -245,13 +239,13 @@ extension Nodes {
         return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering, required: required)
     }
 
-    /// Whether the node's last ``PrimaryCheck`` is recent enough to ask the node for a vote now.
+    /// Whether the node's server was confirmed as the primary recently enough to vote now.
     func isConfirmed(_ node: Int, at context: borrowing Context) -> Bool {
         nodes[node].trust.isConfirmed(at: context.now, policy: context.policy)
     }
 
-    /// The nodes whose grants are ignored because their last primary check is too old. Since that check, another server
-    /// may have become the primary, finished its quarantine and granted the same lock.
+    /// The nodes whose server has not recently been confirmed to be the primary. Their grants are ignored, because
+    /// another server may have taken over, finished its quarantine and granted the same lock.
     func unconfirmed(at context: borrowing Context) -> NodeSet {
         context.policy.needingPrimaryCheck.filter {
             nodes[$0].trust.primaryCheck.confirmedAt + context.policy.longestAttempt <= context.now
@@ -276,7 +270,7 @@ extension Nodes {
         return Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
     }
 
-    /// All nodes except aliases, so that each server appears once.
+    /// The nodes without duplicates: if several lead to the same server, only one is included.
     var distinct: NodeSet { all.filter { nodes[$0].trust.alias == nil } }
 
     mutating func reportVanishedKey(on node: Int, early: Nanoseconds, into batch: inout Batch) {
@@ -289,15 +283,15 @@ extension Nodes {
 extension Nodes {
     func isListening(_ node: Int) -> Bool { nodes[node].listener.isReady }
 
-    /// Whether this process can expect a notification when a lock is released. A holder has its key on a quorum of
-    /// nodes, and one notification from any of them is enough. So the result is false only if subscriptions are failing
-    /// on a whole quorum.
+    /// Whether this process can expect a notification when a lock is released. A holder releases its key on a quorum of
+    /// nodes, and any of those nodes can send the notification. So the result is false only if subscriptions are
+    /// failing on a whole quorum.
     func canNotify(_ policy: Policy) -> Bool {
         !policy.quorum.isMetInOneList(by: all.filter { nodes[$0].listener.isFailing })
     }
 
-    /// Subscribes to the channels of a resource; returns false if that is not possible now. If the node has no
-    /// subscription connection, this starts a dial, and ``Event/listening`` is posted when the dial succeeds.
+    /// Subscribes to the channels of a resource. Returns false if that is not possible now. Starts to open a
+    /// subscription connection if needed, and ``Event/listening`` reports when that connection is ready.
     mutating func subscribe(to key: ResourceKey, on node: Int, for id: LocalQueueID, into batch: inout Batch) -> Bool {
         wantsSubscriptions = true
         listenersCloseAt = .distantFuture
@@ -349,7 +343,7 @@ extension Nodes {
 // MARK: - Time
 
 extension Nodes {
-    /// When the node's next timer is due; see ``Node/deadline(isHolding:policy:)``.
+    /// Returns the time of the node's next timer; see ``Node/deadline(isHolding:policy:)``.
     func deadline(of node: Int, isHolding: Bool, policy: Policy) -> Instant {
         nodes[node].deadline(isHolding: isHolding, policy: policy)
     }
@@ -368,16 +362,16 @@ extension Nodes {
 extension Nodes {
     func owedReleases(of node: Int) -> Int { nodes[node].outbox.owedReleases }
 
-    /// Schedules an immediate probe (a request for the server's info) on every connected node. This speeds up a
-    /// shutdown, which waits until a probe shows that the replicas have the last writes.
+    /// Schedules an immediate request for each connected server's info. This speeds up a shutdown, which waits until
+    /// the info shows that the last writes were replicated.
     mutating func hurryProbes(at context: borrowing Context) {
         for node in all where nodes[node].isConnected { nodes[node].hurryProbe(at: context) }
     }
 
-    /// Whether a shutdown must still wait for background writes, such as releases whose reply no caller waits for.
+    /// Whether a shutdown must still wait for background writes, such as releases that no caller awaits.
     ///
-    /// The rule: *wait for each write in flight until it is answered or times out. After that, stop waiting once
-    /// a quorum of responsive nodes has received its writes.* A key that remains on a minority blocks no client.
+    /// Each write in flight must be answered or time out. Other undelivered writes no longer matter once a quorum of
+    /// responsive nodes has received everything, because a key on a minority blocks no client.
     ///
     /// - Parameter end: The deadline of the shutdown.
     func awaitsWrites(until end: Instant, at context: borrowing Context) -> Bool {

@@ -3,10 +3,10 @@ struct OpenConnection: Sendable {
     let id: ConnectionID
     let openedAt: Instant
     var probedAt: Instant
-    /// Whether the next probe reads back a data-loss marker that this client has just written.
+    /// Whether this client has just written the ``DataLossMarker``, and the next probe will read it back.
     var isReadingBack = false
-    /// When commands began to fail because no new connection could be opened to confirm that the server is still the
-    /// primary. Nil if commands are not failing for that reason.
+    /// The start of the current period in which commands fail because the ``PrimaryCheck`` cannot connect. Nil outside
+    /// such a period.
     var unconfirmedSince: Instant?
 
     init(_ dial: Dial, at now: Instant) {

@@ -7,23 +7,20 @@
 /// | --- | --- | --- |
 /// | any release without a reply | a hung node may resume, and apply an old SET | first on the next connection |
 /// | a plain release that failed, unless access was denied | the key may still exist | after 1, 2, 4, 8 and 16 s |
-/// | a plain release whose SET got no reply on an earlier connection | the SET may still arrive | the same delays |
-/// | a plain release or a record of the last 10 s | a promoted replica may lack it | when the node has lost data |
+/// | a plain release whose SET got no reply on an earlier connection | the SET may still arrive | as in the row above |
+/// | a plain release or a record, at most 10 s old | a promoted replica may lack it | when the node has lost data |
 ///
-/// A *plain* release deletes the key. The other kind of release keeps the key for a ``MinimumHold``. That kind is
-/// stored here only if it got no reply, because its own session retries it after an error. The last row does not apply
-/// to a release that found no key.
+/// A *plain* release deletes the key, instead of keeping it for a ``MinimumHold``. If a release with a minimum hold
+/// fails, its own session retries it.
 ///
-/// Resending a release is always safe, because a release deletes only the key with its own owner ID. Resending an old
-/// record is not safe: since the data loss, other clients may have written newer records with lower version numbers,
-/// and the old record would replace them. So a record older than 10 s is not resent. The replies to resent writes are
-/// not counted as votes.
+/// Resending a release is always safe, because a release deletes only the key with its own owner ID. The reply is not
+/// counted as a vote.
 ///
-/// - Limit: a full outbox first drops the writes of the last row, then the retries, and then the unanswered releases.
-///   The key of a dropped release is left to expire.
-/// - Scripts: a plain release is resent as ``Command/ScriptMode/loaded``, so a new server gets the source once, and not
-///   thousands of times.
-/// - Shutdown: see ``Nodes/awaitsWrites(until:at:)``.
+/// A record older than 10 s is not resent, because it could overwrite a newer record: after a data loss, new records
+/// may have lower version numbers.
+///
+/// A full outbox first drops the writes of the last row, then the retries, and then the unanswered releases. The key of
+/// a dropped release is left to expire. For shutdown, see ``Nodes/awaitsWrites(until:at:)``.
 struct Outbox: Sendable {
     typealias Write = PendingCommand.Content
 
@@ -38,11 +35,11 @@ struct Outbox: Sendable {
     /// time.
     private var retries = retryDelays.map { _ in Deque<(write: Write, dueAt: Instant)>() }
     private var answered = Deque<(write: Write, answeredAt: Instant)>()
-    /// The owner IDs of acquires and repairs that had no reply when their connection closed. The server may still set
-    /// these keys.
+    /// The owner IDs of keys that the server may still set: the client sent the command, but the connection closed
+    /// before the reply arrived.
     private var unansweredOwners: Set<OwnerID> = []
-    /// The time until which the client keeps probing the node after a write, to detect a failover that loses the write.
-    /// Reset to nil once a probe shows that no replica lags.
+    /// The time until which the client watches for a failover, because a replica may still lack the last write. Reset
+    /// to nil once the server reports that no replica lags.
     var unreplicatedUntil: Instant?
 
     /// The number of releases whose keys may still be on the node.
@@ -88,9 +85,8 @@ struct Outbox: Sendable {
     private mutating func planRetry(of release: Write, after answer: Answer, at now: Instant) {
         let owner = release.command.ownerID
         let hasFailed = answer.errorKind != nil && answer.errorKind != .denied
-        // Repeat the release if this lock's SET got no reply on an earlier connection. That SET may still arrive, and
-        // create the key again. Even a successful release does not rule this out: the deleted key may have come from a
-        // repair.
+        // If this lock's SET got no reply on an earlier connection, that SET may still arrive and create the key. So
+        // repeat the release, even after a success: the deleted key may have come from a `Verb.repair` instead.
         let mayBeEarly = unansweredOwners.contains(owner)
         guard hasFailed || mayBeEarly, release.retries < retries.count else {
             unansweredOwners.remove(owner)
@@ -148,9 +144,8 @@ struct Outbox: Sendable {
 }
 
 extension Command {
-    /// This command, prepared for resending. A release that deletes the key includes its script source unless the
-    /// server is known to have cached the script. Other writes are unchanged: they are rare, and always include the
-    /// source.
+    /// This command, prepared for resending. A release that deletes the key uses ``Command/ScriptMode/loaded``, so that
+    /// a new server gets the script's source once instead of thousands of times.
     fileprivate var loadingScript: Command {
         guard verb == .release() else { return self }
         var command = self

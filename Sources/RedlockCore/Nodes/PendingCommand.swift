@@ -5,7 +5,7 @@ struct PendingCommand: Sendable {
     final class Content: Sendable {
         let command: Command
         let purpose: Purpose
-        /// The kind of caller (request or job), which determines the length of the quarantine.
+        /// The kind of caller: request or job. The length of a node's quarantine depends on this kind.
         let workload: Workload
         /// The number of times that this release was sent before; see ``Outbox``.
         let retries: Int

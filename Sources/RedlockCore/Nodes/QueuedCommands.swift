@@ -1,8 +1,8 @@
-/// The commands that wait for a node's first connection, for a ``PrimaryCheck``, or for a stalled node to catch up.
-/// These commands have not been sent, so the node cannot have applied them.
+/// The commands that the client has not sent to a node yet. They wait for the first connection, for a ``PrimaryCheck``,
+/// or for the node to catch up on earlier commands.
 ///
-/// While the node is stalled, its queued commands are marked as timed out (*late*) at once. The other nodes can then
-/// decide the round without waiting for this node.
+/// If the node is stalled (not replying in time), its queued commands are marked as timed out (*late*) at once. The
+/// other nodes can then decide the round without this node.
 struct QueuedCommands: Sendable {
     private var all = Deque<PendingCommand>()
     /// The number of commands at the front of the queue that have timed out.
@@ -12,7 +12,7 @@ struct QueuedCommands: Sendable {
 
     var isEmpty: Bool { all.isEmpty }
     var count: Int { all.count }
-    /// When the oldest command was queued; the distant future if the queue is empty.
+    /// The instant at which the oldest command was queued; the distant future if the queue is empty.
     var since: Instant { isEmpty ? .distantFuture : all[0].sentAt }
 
     mutating func append(_ pending: PendingCommand) {
@@ -38,8 +38,8 @@ struct QueuedCommands: Sendable {
         defer { late = max(late - 1, 0) }
         let first = all.removeFirst()
         unsentOwners.remove(first.command.ownerID)
-        // Clear `unsentOwners` when the queue is empty. Normally a release removes its owner ID, but some leases expire
-        // without a release, so the set could grow forever.
+        // Keep `unsentOwners` from growing forever. A release removes its owner ID from the set, but some leases expire
+        // without a release.
         if all.isEmpty { unsentOwners = [] }
         return (first, late > 0)
     }

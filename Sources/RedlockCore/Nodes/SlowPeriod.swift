@@ -1,7 +1,7 @@
 /// Debounces the reports to observers about a slow node. No locking decision depends on this state.
 ///
-/// A slow node stalls and recovers many times a minute. The rule: *report the start of a slow period when the first
-/// command times out. Report the end once replies have been on time for 5 s (``Policy/quorumWait``).*
+/// A slow node can time out and recover many times a minute. The rule: *report the start of a slow period when the
+/// first command times out. Report the end once replies have been on time for 5 s (``Policy/quorumWait``).*
 struct SlowPeriod: Sendable {
     private var lastLateAt: Instant?
 

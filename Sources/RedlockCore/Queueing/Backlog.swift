@@ -4,12 +4,12 @@
 /// rule: *attempts and renewals wait here until a quorum of nodes is below its ``InFlightLimit``. Urgent renewals are
 /// sent first. Otherwise attempts and renewals alternate.*
 ///
-/// Waiting here is safe, because a lease's validity is still measured from before the first command is sent. A session
-/// has at most one entry here.
+/// Waiting here is safe: the client still starts to count down a lease's validity before any node sets the key's
+/// expiry. A session has at most one entry here.
 struct Backlog: Sendable {
     enum Admission {
         case attempt(Int), renewal(Int)
-        /// Nothing to send from this call: the first renewal was postponed, because it would probably finish too late.
+        /// Nothing to send. The renewal at the front was postponed, because it would probably finish too late.
         case none
     }
 
@@ -35,16 +35,16 @@ struct Backlog: Sendable {
         !isEmpty || !nodes.hasCapacity(at: context, waitsForStalled: false)
     }
 
-    /// Returns the minimum timeout of an attempt in the backlog. It applies even if the caller does not want to wait
-    /// for the lock, so that a short burst of load does not fail the request.
+    /// Returns how long any attempt may wait in the backlog, even if its request's deadline is earlier. This keeps a
+    /// short burst of load from failing the request.
     static func shortestWait(_ policy: Policy) -> Nanoseconds {
         policy.nodeTimeout * Limits.timeoutsInBacklog
     }
 
-    /// Adds an attempt to the backlog, and returns the time at which the attempt times out there.
+    /// Adds an attempt to the backlog, and returns the deadline for sending that attempt.
     ///
-    /// Returns nil if the request is new and would probably time out before it is sent. The request's deadline is then
-    /// set to now, so that the request fails immediately.
+    /// Rejects a new request that would probably time out in the backlog. The result is then nil, and the request times
+    /// out immediately.
     mutating func addAttempt(of session: inout LockSession, nodes: borrowing Nodes, at context: borrowing Context)
         -> Instant?
     {
@@ -89,9 +89,8 @@ struct Backlog: Sendable {
         if let (due, index) = renewals.first {
             let lostAt = table[index].machine.lease.lossInstant(context.policy)
             let ttl = table[index].machine.lease.ttl
-            // A renewal is urgent once half of the time between the lease's last confirmation and its loss has passed.
-            // Urgent renewals are sent before all attempts, so a process that falls behind with its renewals stops
-            // acquiring new leases.
+            // A renewal is urgent once half of the time from the lease's last confirmation to `due` has passed. Urgent
+            // renewals go before all attempts, so a process that falls behind stops acquiring new leases.
             let isUrgent = due - now < now - table[index].keys.latest.start
             if onlyRenewals || attempts.count == 0 || isUrgent || !wasLastTurnRenewal {
                 wasLastTurnRenewal = true
@@ -132,7 +131,7 @@ extension Backlog {
         let nextRenewal = machine.lease.nextRenewal
         guard nextRenewal < .distantFuture else { return }
         let step = max(Rules.renewalInterval(ttl: machine.lease.ttl).count / Limits.renewalInstants, 1)
-        // Each group is renewed between 0 and 62 steps early. Multiplying by 40 modulo 63 spreads the groups evenly
+        // Each group is renewed early by 0 to 62 times `step`. Multiplying by 40 modulo 63 spreads the groups evenly
         // over that range, because the two numbers are coprime and 63/40 is near the golden ratio.
         let earlier = Int64(group) * 40 % (Limits.renewalInstants - 1)
         machine.advanceRenewal(to: Instant(nanoseconds: (nextRenewal.nanoseconds / step - earlier) * step))

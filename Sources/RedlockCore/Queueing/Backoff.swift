@@ -1,14 +1,13 @@
 // The delays before a refused request retries.
 //
-// The rule: *if the lock is held, the request waits for a notification, for the keys to expire, or for the fallback
-// delay. After split votes or an outage, the request waits for a random time.* A notification only makes the next
-// attempt earlier, so losing one is harmless.
+// The rule: *if the lock is held, the request waits for a release notification, or until the keys expire. After split
+// votes or an outage, the request waits for a random time.* A lost notification is harmless, because the request
+// retries after `fallbackDelay` anyway.
 //
-// If no notification can be expected, the request polls at the retry delay instead. That happens when another library
-// holds the lock, or when this process cannot receive notifications.
+// The request polls at `retryDelay` if another library holds the lock, or if this process cannot subscribe.
 
 extension Rules {
-    /// The backoff after an outage. The jitter keeps competing clients from retrying at the same time.
+    /// The retry delay if too few nodes were available. Jitter keeps clients from retrying at the same time.
     package static func retryDelay(_ delay: Nanoseconds, jitter: Nanoseconds, random: UInt64) -> Nanoseconds {
         delay + Nanoseconds(upTo: jitter, random: random)
     }

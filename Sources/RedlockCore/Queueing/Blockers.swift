@@ -13,18 +13,17 @@ struct Blockers: Sendable {
     private(set) var waitersAhead = 0
     /// The earliest time at which a blocking key or queue entry expires.
     private(set) var firstExpiry = Instant.distantFuture
-    /// For a multi-resource lock, the resource that each refusing node reported as held, as an index into the lock's
-    /// list of resources. `heldName` picks the most common index, because a single node may have a stale key.
+    /// In a request for several resources, the index of the resource that each refusing node reported as held. A node
+    /// may have a stale key, so `heldName` picks the most common index.
     private var heldNames: [UInt8] = []
     var heldName: UInt8? { heldNames.mostCommon { $0 } }
     var freePermits = FreePermits()
 
-    /// Whether some node has readers or permit holders that block this request. The key of such holders has no single
-    /// owner ID.
+    /// Whether readers or permit holders block this request on some node. Their owner ID appears as `.anonymous`.
     var hasSharedHolders: Bool { owners.contains { $0.ownerID == .anonymous } }
 
-    /// Added to a reported expiry, because a node counts in whole milliseconds and a key still exists during its last
-    /// millisecond.
+    /// The margin that is added to a reported expiry. A node counts in whole milliseconds, and a key still exists
+    /// during its last millisecond.
     private static let expiryMargin = Nanoseconds.milliseconds(2)
 
     mutating func add(_ answer: Answer, of node: Int, mode: Mode, at now: Instant) {
@@ -47,11 +46,11 @@ struct Blockers: Sendable {
         }
     }
 
-    /// Whether a quorum of nodes names the same holder, or a quorum has earlier waiters. The nodes in `others` count
-    /// toward any of these quorums. Pass the nodes that have not replied yet to learn whether a quorum is possible.
+    /// Whether a quorum of nodes names the same holder, or a quorum has earlier waiters.
     ///
-    /// While clients migrate from one node list to another, a quorum of either list is enough, because the holder may
-    /// be configured with only one of the lists.
+    /// While nodes are being replaced, a quorum of either node list is enough. The holder may know only one list.
+    ///
+    /// - Parameter others: Nodes that are assumed to agree, such as those that have not replied yet.
     func haveQuorum(_ quorum: Quorum, with others: NodeSet = NodeSet()) -> Bool {
         (owners.map(\.nodes) + [queued]).contains { quorum.isMetInOneList(by: $0.union(others)) }
     }

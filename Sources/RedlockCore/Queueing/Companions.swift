@@ -1,5 +1,5 @@
-/// The *companions* of a ``LocalQueue``: queued readers or permit requests that make attempts in parallel with the head
-/// of the queue.
+/// The *companions* of a ``LocalQueue``. A companion is a queued request for a read lock or a permit. It makes its
+/// attempt in parallel with the head of the queue.
 ///
 /// These requests can hold the lock together. If they took turns, a process would get only one grant per round trip.
 /// The rule: *such a request makes its attempt immediately, unless a request ahead of it has another lock mode or was
@@ -10,17 +10,17 @@
 ///
 /// A queued request whose deadline has passed (``Wait/overdue``) can become a companion too, to make its last attempt.
 struct Companions: Sendable {
-    /// The indices of the queued sessions that are making an attempt in parallel with the head of the queue. Never
-    /// iterate over this set, because its order differs between runs.
+    /// The indices of the sessions that are making an attempt in parallel with the head of the local queue. Never
+    /// iterate over this set: its order is not deterministic.
     private(set) var asking: Set<Int> = []
     /// The next queued session that may start an attempt in parallel with the head of the queue; nil if none is left.
-    /// The sessions ahead of this one have already started theirs.
     var candidate: Int?
     /// Whether any request in this local queue was refused since the lock was last granted to the head.
     private var isRefused = false
-    /// The maximum number of concurrent attempts for a semaphore's permits. The limit drops to zero when the semaphore
-    /// is full, and grows by one with each grant. A full semaphore frees one permit at a time, so most parallel
-    /// attempts would fail.
+    /// The limit on parallel attempts for a semaphore's permits. The head of the queue may make its attempt regardless.
+    ///
+    /// A full semaphore frees one permit at a time, so most parallel attempts would fail. The limit therefore drops to
+    /// zero when an attempt finds the semaphore full. Each grant raises the limit by one.
     private var permitWindow = Limits.permits
 
     /// Whether one more queued request may make an attempt in parallel with the head of the queue. `want` is the lock
@@ -38,7 +38,7 @@ struct Companions: Sendable {
     /// was already recorded.
     mutating func add(_ index: Int) -> Bool { asking.insert(index).inserted }
 
-    /// Stops counting a session as making a parallel attempt. Returns false if the session was not counted.
+    /// Removes a session from ``asking``. Returns false if the session was not in that set.
     @discardableResult
     mutating func remove(_ index: Int) -> Bool { asking.remove(index) != nil }
 

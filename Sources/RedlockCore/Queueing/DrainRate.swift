@@ -1,4 +1,4 @@
-/// Measures how fast attempts leave the backlog, to predict whether a new request can be served before its deadline.
+/// Measures how fast this client sends its waiting attempts, to predict whether a new request would miss its deadline.
 struct DrainRate: Sendable {
     private var elapsed = Nanoseconds.zero
     private var begun: Int64 = 0

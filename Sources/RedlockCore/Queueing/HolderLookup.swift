@@ -1,8 +1,10 @@
 /// Finds out whether a lock is held while its nodes are quarantined.
 ///
-/// A quarantine extends a request's deadline. That is wrong if another client holds the lock. Instead of timing out,
-/// the request could get the lock once that client releases it, and repeat the client's work. The rule: *if an attempt
-/// fails because of a quarantine, read the key. While a quorum reports the same holder, the deadline is not extended.*
+/// A quarantine normally extends a request's deadline. If another client holds the lock, that extension is harmful: the
+/// request could outlast the holder, acquire the lock, and repeat the holder's work.
+///
+/// The rule: *if an attempt fails because of a quarantine, read the key. While a quorum reports the same holder, the
+/// deadline is not extended.*
 ///
 /// The lookup only reads. A SET would find the holder too, but could create a key on a node that has lost data. That
 /// key would block the holder's ``Reclaim``.
@@ -51,7 +53,8 @@ extension LockSession {
         return refusal
     }
 
-    /// Stops extending the deadline for an outage, because the request is waiting for a holder, not for the nodes.
+    /// Ends the extra time that the request gets during an outage. The request now waits for a holder, not for the
+    /// nodes.
     mutating func endOutage(at context: borrowing Context) {
         outageAllowance.update(&request, until: context.now, at: context)
     }

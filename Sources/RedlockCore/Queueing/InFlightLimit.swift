@@ -6,14 +6,11 @@
 /// once per round trip. While replies are on time, raise the limit by one per round trip.* A faster rise would bring
 /// the overload back, as it would in TCP (Chiu and Jain, "Analysis of the increase and decrease algorithms", 1989).
 ///
-/// The limit can also grow above its initial size, for more throughput. To avoid node timeouts, this extra growth
-/// requires replies that arrive well within the node timeout. If the node stalls, the limit is halved, but not below
-/// its initial size.
+/// Above its initial size, the limit grows only while replies arrive well within the node timeout.
 struct InFlightLimit: Sendable {
     let limits: ClosedRange<Int>
     private(set) var size: Int
-    /// The shortest response time under load on this connection. This part of a response time is treated as network
-    /// latency, not queueing.
+    /// An estimate of the network latency: the shortest response time under load on this connection.
     private var fastest = Nanoseconds.forever
     private var loweredAt = Instant.distantPast
     /// Counts the on-time replies while the limit recovers from an overload. When the count reaches `size`, the limit
@@ -49,8 +46,7 @@ struct InFlightLimit: Sendable {
         size += 1
     }
 
-    /// Raises the limit by one if the reply was prompt. If all replies are prompt, the limit doubles with each round
-    /// trip.
+    /// Raises the limit by one for a prompt reply. One round trip has `size` replies, so it can double the limit.
     ///
     /// A command's queueing budget is the timeout minus the network latency. A reply is prompt if its command used less
     /// than a quarter of the budget. Even if the limit then doubles, commands use only half of the budget.
@@ -59,6 +55,7 @@ struct InFlightLimit: Sendable {
         if delay - fastest < (timeout - fastest) / 4, size < limits.upperBound { size += 1 }
     }
 
+    /// Halves the limit when commands start to time out, but not below its initial size.
     mutating func recordStall() { size = min(size, max(size / 2, limits.lowerBound)) }
 
     /// Undoes any growth above the initial limit, because the next connection may reach a different server. A lowered

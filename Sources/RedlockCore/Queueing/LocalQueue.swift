@@ -1,9 +1,10 @@
 /// The requests of this process for one resource.
 ///
 /// If all these requests were sent to the nodes, they would compete with each other. The rule: *requests queue in order
-/// of arrival, and only the first, the head, makes attempts or holds the lock.* A request that times out in the queue
-/// usually gets a ``SharedRefusal``. Readers and permit requests do not compete, so they may make attempts in parallel:
-/// see ``Companions``.
+/// of arrival, and only the first, the head, makes attempts or holds the lock.*
+///
+/// Readers and permit requests can share a lock, so they may make attempts in parallel (see ``Companions``). A request
+/// that times out in this queue usually fails without an attempt of its own (see ``SharedRefusal``).
 struct LocalQueue: Sendable {
     let key: ResourceKey
     /// The index of the session that is acquiring or holding the lock; nil after that session has left, until the next
@@ -14,11 +15,11 @@ struct LocalQueue: Sendable {
     /// Whether a queued request has passed its deadline (``Wait/overdue``) since the last attempt finished. The flag
     /// avoids scanning the queue for such requests after every attempt.
     var hasOverdue = false
-    /// The most recent refusal by the nodes; nil after a grant or split votes.
+    /// The most recent refusal by the nodes. Cleared when the head acquires the lock, or when competing clients split
+    /// the votes.
     var latestRefusal: SharedRefusal?
-    /// The time since which this process has used the lock without a break. On stores without wait queues, a process
-    /// that has used the lock for too long backs off, to give other processes a chance. That backoff, or a refusal,
-    /// resets the value to `distantFuture`.
+    /// The start of this process's current streak of grants; `distantFuture` if there is none. On stores without wait
+    /// queues, the process backs off after a long streak to give other processes a turn.
     var busySince = Instant.distantFuture
     /// The nodes on which this process is subscribed to the resource's channels; nil if the process is not listening
     /// for this resource.
@@ -34,7 +35,7 @@ struct LocalQueue: Sendable {
         self.lingersUntil = lingersUntil
     }
 
-    /// Resets the empty queue, and keeps only its subscriptions until `end`.
+    /// Resets everything except the subscriptions, and marks this empty queue for removal at `end`.
     mutating func linger(until end: Instant) {
         self = LocalQueue(key: key, subscribed: subscribed, lingersUntil: end)
     }

@@ -8,8 +8,8 @@ struct LocalQueueTable: Sendable {
     private var generation: UInt64 = 0
     /// The index of each resource's queue. Never iterate over this dictionary, because its order differs between runs.
     private var indices: [ResourceKey: Int] = [:]
-    /// For each resource name, the indices of the local queues that listen to its channel. The dictionary is never
-    /// iterated.
+    /// For each resource name, the indices of the local queues that listen to its channel. Never iterate over this
+    /// dictionary: its order varies.
     private var listeners: [ResourceKey: [Int]] = [:]
     private(set) var listeningCount = 0
 

@@ -25,9 +25,8 @@ struct LocalQueues: Sendable {
     /// The queue membership of each session, by session index.
     private var members: [Member] = []
     private var wants: [Want] = []
-    /// The indices of the sessions that are alone on their resource and have no ``LocalQueue``. To save memory, the
-    /// dictionary key is a 32-bit hash of the resource key. Never iterate over this dictionary: its order differs
-    /// between runs.
+    /// The session index for each resource that has one session and no ``LocalQueue``. To save memory, the dictionary
+    /// key is a 32-bit hash of the resource key. Never iterate over this dictionary: its order differs between runs.
     private var uncontended: [Int32: Int32] = [:]
     private var turns = Deque<(index: Int, Turn)>()
     /// The indices of the local queues whose head has left.
@@ -44,12 +43,12 @@ struct LocalQueues: Sendable {
 
     private func member(_ index: Int) -> Member { index < members.count ? members[index] : .none }
 
-    /// Returns the index of a session's local queue, or nil if the session is alone on its resource or has left.
+    /// Returns the index of a session's local queue, or nil if the session is in no local queue.
     private func queueIndex(of index: Int) -> Int? {
         if case .contending(let entry, _) = member(index) { entry } else { nil }
     }
 
-    /// Returns the index of a session's local queue. Creates the queue first if the session was alone on its resource.
+    /// Returns the index of a session's local queue. Creates the queue if the session's resource has none yet.
     private mutating func makeQueue(for index: Int) -> Int? {
         guard case .alone(let key) = member(index) else { return queueIndex(of: index) }
         uncontended[key.shortDigest] = nil
@@ -72,8 +71,8 @@ extension LocalQueues {
         wants[index] = want
         guard case .none = members[index] else { preconditionFailure("the request has already joined") }
         precondition(vacated.isEmpty, "the previous input was not fully processed")
-        // If another session is alone on this resource, create a queue for it, so that the new session can wait behind
-        // it. After a digest collision, this creates a queue for an unrelated resource, which is harmless.
+        // If the resource has just one other session, its local queue may not exist yet, so create the queue. After a
+        // digest collision, this creates a queue for an unrelated resource, which is harmless.
         if let other = uncontended[key.shortDigest].map(Int.init), let entry = makeQueue(for: other) {
             queues[entry].busySince = now
         }
@@ -102,17 +101,17 @@ extension LocalQueues {
         return queues.index(of: key).flatMap { queues[$0].head }
     }
 
-    /// Returns the head of a session's local queue, which may be the session itself. Returns nil if the session is
-    /// alone on its resource.
+    /// Returns the head of a session's local queue, which may be the session itself. Returns nil if the session is in
+    /// no local queue.
     func head(for index: Int) -> Int? { queueIndex(of: index).flatMap { queues[$0].head } }
 
-    /// Whether the session is behind the head of its local queue. This includes ``Companions``, which make attempts
-    /// while they are queued.
+    /// Whether the session is in a local queue and is not its head. True even while the session makes an attempt (see
+    /// ``Companions``).
     func isQueued(_ index: Int) -> Bool {
         if case .contending(_, isQueued: true) = member(index) { true } else { false }
     }
 
-    /// Whether the session is making an attempt while still in the local queue; see ``Companions``.
+    /// Whether the session is making an attempt in parallel with the head of its local queue.
     func isCompanion(_ index: Int) -> Bool {
         queueIndex(of: index).map { queues[$0].companions.asking.contains(index) } == true
     }
@@ -127,8 +126,8 @@ extension LocalQueues {
         }
     }
 
-    /// Lets a queued request whose deadline has passed make a last attempt, in parallel with the head of the queue.
-    /// Returns false if the attempts in progress may leave no room for another holder.
+    /// Lets a request whose deadline has passed make a last attempt out of turn. Returns false if the attempts in
+    /// progress could leave no room for another holder.
     mutating func admitLastAttempt(of index: Int) -> Bool {
         guard let entry = queueIndex(of: index), queues[entry].companions.canAllBeGranted(with: wants[index])
         else { return false }
@@ -150,7 +149,8 @@ extension LocalQueues {
         members[index] = .none
     }
 
-    /// Promotes the next session in one local queue whose head has left. Returns false if there is no such queue.
+    /// Takes one local queue whose head has left, and promotes its next session, if any, to head. Returns false when
+    /// all such queues have been handled.
     mutating func advance(effects: inout Effects) -> Bool {
         guard let entry = vacated.popLast() else { return false }
         guard let next = queues[entry].waiters.first else {
@@ -192,7 +192,7 @@ extension LocalQueues {
     }
 
     /// Caches a refusal for the other requests in the local queue. Returns true if the refused session made its attempt
-    /// from behind the head of the queue (see ``Companions``). That session now waits for its turn again.
+    /// in parallel with the queue's head (``Companions``), and must wait for its turn again.
     mutating func recordRefusal(_ index: Int, refusal: Refusal, askedAt: Instant) -> Bool {
         guard let entry = queueIndex(of: index) else { return false }
         queues[entry].busySince = .distantFuture
@@ -308,7 +308,7 @@ extension LocalQueues {
 // MARK: - Invariant checks
 
 extension LocalQueues {
-    /// Whether the session is tracked here: alone on its resource, as the head of a local queue, or behind the head.
+    /// Whether the session is in a local queue, or is recorded as the only session for its resource.
     func contains(_ index: Int) -> Bool {
         switch member(index) {
         case .none: false

@@ -1,8 +1,9 @@
 /// The extra time that a request may wait for unavailable nodes, in addition to its wait for another holder.
 ///
-/// A stall, a reconnect or a quarantine soon ends by itself. Failing every request meanwhile would turn a short
-/// disruption into an outage of the application. The rule: *while such a disruption blocks all attempts, the request's
-/// deadline is extended. The total extension is at most ``Policy/quorumWait`` plus one quarantine.*
+/// Many disruptions soon end by themselves: a node hangs briefly, reconnects, or is in quarantine. Failing every
+/// request meanwhile would turn a short disruption into an outage of the application. The rule: *while such a
+/// disruption blocks all attempts, the request's deadline is extended. The total extension is at most
+/// ``Policy/quorumWait`` plus one quarantine.*
 ///
 /// Each request has its own allowance, so a request that arrives just before the nodes are back does not fail.
 ///
@@ -28,8 +29,8 @@ struct OutageAllowance: Sendable {
     /// Any time past the request's deadline counts as used. Otherwise a slow server could keep the request waiting
     /// forever.
     ///
-    /// Before the first outage, the result is capped at one node timeout. A request that is further past its deadline
-    /// was delayed by a pause of this process, not by the nodes.
+    /// If the request has seen no outage yet, at most one node timeout counts as used. Any longer delay came from a
+    /// pause of this process, not from the nodes.
     private func spent(by request: borrowing AcquireRequest, at context: borrowing Context) -> Nanoseconds {
         let overrun = max(context.now - request.deadline, .zero)
         return hasOccurred ? total + overrun : min(overrun, context.policy.nodeTimeout)

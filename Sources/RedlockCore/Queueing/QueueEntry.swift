@@ -2,11 +2,13 @@
 ///
 /// If each node ordered its waiters by their arrival there, the nodes would disagree about who is next. The rule: *the
 /// client sends the same sort key to all nodes, in every attempt. That key is the time at which the request was made,
-/// by the nodes' clocks.* Each attempt renews the queue entry, so the entry of a dead waiter expires. A ``WaitQueue``
-/// can only refuse, so losing a queue affects fairness but never safety.
+/// according to the nodes' clocks.*
+///
+/// An entry expires unless an attempt renews it, so a dead waiter drops out. A ``WaitQueue`` never grants a lock, so
+/// losing a queue affects fairness but never safety.
 struct QueueState: Sendable {
-    /// The queue entry that is sent with the commands of the latest attempt. Its sort key is the request's arrival time
-    /// by the nodes' clocks. Until those clocks have been read, the entry sorts behind all waiters.
+    /// The wait queue entry that the latest attempt sends to the nodes. Entries are sorted by arrival time, according
+    /// to the nodes' clocks. This entry sorts last until the client has read those clocks.
     private(set) var entry = WaitQueue.Entry()
     /// The number of waiters ahead, as last reported in a `queued` event.
     private var reportedAhead: Int?
@@ -29,8 +31,7 @@ struct QueueState: Sendable {
                 entry.order = WaitQueue.Order(arrival: arrival, random: effects.context.random())
             }
         }
-        // The queue entry must outlast the longest backoff between two attempts, but expire soon after the request's
-        // deadline.
+        // Keep the wait queue entry alive until the next attempt, but not much beyond the request's deadline.
         let left = request.deadline - effects.now
         let lifetime = min(effects.policy.fallbackDelay * 2, left) + Limits.entryMargin
         let hasEntries = waits && left > .zero && entry.order != .last
@@ -44,8 +45,8 @@ struct QueueState: Sendable {
         reportedAhead = refusal.waitersAhead
     }
 
-    /// Removes the request from the wait queues of `nodes` without releasing a lock. The command is a release with a
-    /// fresh owner ID, so it deletes no key.
+    /// Removes the request from the wait queues of `nodes`. To do so, it sends a release command with a fresh owner ID.
+    /// No key has that ID, so the command removes only the queue entry.
     func leave(on nodes: NodeSet, for request: AcquireRequest, effects: inout Effects) {
         guard entry.order != .last else { return }
         let targets = nodes.intersection(effects.nodes.responsive(at: effects.context))

@@ -1,8 +1,8 @@
 // Diagnostic details that are added to a refusal. No decision depends on them.
 
 extension Refusal {
-    /// Explains an attempt that failed only because grants from recovering nodes did not count. (A node is recovering
-    /// for a while after it may have lost locks.) The refusal then shows those nodes as quarantined.
+    /// Shows the `recovering` nodes as quarantined, if the attempt failed only because their grants did not count. A
+    /// recovering node is one that may have lost locks recently.
     mutating func explainRecovery(
         of recovering: NodeSet, in tally: Tally, for workload: Workload, effects: borrowing Effects
     ) {

@@ -24,8 +24,8 @@ struct RefusalDetails: Sendable {
         self = next
     }
 
-    /// Records why a node refused. If the reason does not fit the request's lock mode, the node is assumed to have an
-    /// ordinary holder.
+    /// Records why a node refused. A reply that does not fit the request's lock mode counts as "held by another
+    /// client".
     mutating func record(_ answer: Answer, of node: Int, mode: Mode, at now: Instant) {
         if areExplained { blockers.add(answer, of: node, mode: mode, at: now) }
     }
@@ -63,12 +63,11 @@ extension RefusalDetails {
             return true
         }
         if blockers.haveQuorum(context.policy.quorum) {
-            // A quorum of nodes names one holder, or has earlier waiters, so keep the reason `heldByAnother`. This also
-            // applies to a semaphore request that has given up its search for a free permit.
+            // This is not a split vote: a quorum of nodes names the same holder, or a quorum has earlier waiters.
             splits = 0
         } else if isSplit, areExplained {
-            // The votes are still split after the last retry, so report an outage. This does not apply to a plain SET
-            // (`areExplained` is false): its replies name no holder, so the lock may really be held.
+            // The votes are still split after all retries. This branch excludes a plain SET: its replies name no
+            // holder, so the lock may really be held.
             refusal.isSplit = true
             refusal.reason = .unavailable
         }
@@ -123,9 +122,9 @@ extension RefusalDetails {
     /// Returns the semaphore permits that the next attempt may ask for.
     ///
     /// The request searches for a free permit by trying one after another. A permit that turns out to be held is not
-    /// tried again, so that the search terminates. Each failed attempt of a search increments `splits`, so a value of
-    /// zero means that a new search begins.
+    /// tried again, so that the search terminates.
     mutating func permitsToTry(of count: UInt16, after previous: UInt16, quorum: Quorum) -> [UInt16] {
+        // `splits` counts the failed attempts in the current search for a free permit.
         let isNewSearch = splits == 0
         let isPreviousHeld = blockers.haveQuorum(quorum)
         if isNewSearch {

@@ -1,20 +1,20 @@
-/// The outcome of one request's attempt, reused to refuse the requests that time out in the same local queue.
+/// A refusal for requests that time out while queued in this client. It is derived from another request's attempt.
 ///
-/// If each of those requests made its own last attempt, they would split the votes among themselves, and a hot lock
-/// would be granted a quarter as often. But an outcome does not fit every request: readers block a writer, but not
-/// another reader. The rule: *an attempt's outcome applies to a queued request only in these cases:*
+/// If each request made its own last attempt, the attempts would split the votes, and a contended lock would be granted
+/// far less often. But one attempt cannot answer every request. For example, a reader may succeed where a writer was
+/// refused. The rule: *an attempt's outcome applies to a queued request only in these cases:*
 ///
 /// - The attempt failed because of an outage.
 /// - The attempt was granted, and the queued request cannot share the lock with that holder.
 /// - The attempt was refused, had the same lock mode, and began after the queued request arrived.
 /// - An earlier waiter of this process blocks the queued request.
 struct SharedRefusal: Sendable {
-    /// The refusal that a queued request receives.
+    /// The refusal for a request that times out while queued in this client.
     private(set) var refusal: Refusal
-    /// The lock mode of the request whose attempt had this outcome.
+    /// The lock mode of the attempt from which this refusal is derived.
     private let want: Want
-    /// The time at which the original attempt was sent. A refusal proves nothing for a request that arrived later,
-    /// because the lock may have been released in between.
+    /// The send time of the attempt from which this refusal is derived. A refusal proves nothing for a request that
+    /// arrived later, because the lock may have been released in between.
     private let askedAt: Instant
 
     init(_ refusal: Refusal, of want: Want, askedAt: Instant) {
@@ -36,9 +36,9 @@ struct SharedRefusal: Sendable {
 
     var isOutage: Bool { refusal.reason != .heldByAnother }
 
-    /// Whether this refusal is also a correct result for the queued `session`.
+    /// Whether `session` may receive this refusal instead of making its own attempt.
     ///
-    /// - Parameter waiters: The lock modes of the requests ahead of `session` whose deadlines have not passed.
+    /// - Parameter waiters: The lock modes of the requests that are ahead of `session` and have not timed out.
     func answers(_ session: borrowing LockSession, behind waiters: [Want]) -> Bool {
         let wanted = session.want
         if isOutage || waiters.contains(where: { $0.keepsOut(wanted) }) { return true }
@@ -48,8 +48,8 @@ struct SharedRefusal: Sendable {
 }
 
 extension Want {
-    /// Whether a waiter in this mode blocks a later request. Readers do not block each other. On a semaphore, a later
-    /// request with a higher permit limit is not blocked, because it can use permits that the waiter cannot.
+    /// Whether a waiter in this mode blocks a later request. Readers do not block each other. A waiter for one of 3
+    /// permits does not block a request for one of 5, which can use the two extra permits.
     fileprivate func keepsOut(_ later: Want) -> Bool {
         guard let permits, let laterPermits = later.permits else { return !canShare(with: later) }
         return laterPermits <= permits

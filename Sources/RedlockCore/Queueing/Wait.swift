@@ -13,9 +13,9 @@
 ///           │ a notification, or the timer       │ the attempt fails
 ///           └────────────── backoff ◀────────────┘
 ///
-/// A request passes through `capacity` immediately unless the nodes are busy. A timeout in that state is treated as a
-/// failed attempt. On stores without wait queues, a turn may begin with a `backoff`. ``Companions`` get their turn
-/// while they are still in the local queue.
+/// A request waits in `capacity` only while the nodes are busy. A timeout there counts as a failed attempt. On stores
+/// without wait queues, a turn may begin with a `backoff`. ``Companions`` are requests that make attempts in parallel
+/// with the head of the local queue.
 ///
 /// A failed attempt ends the request if no time or attempts are left. A request can also be refused without an attempt
 /// of its own: in `queued` and `overdue` by a ``SharedRefusal``, and in `backoff` by a ``HolderLookup``. A cancellation
@@ -78,16 +78,15 @@ extension Sessions {
 
     private func isHolder(_ index: Int?) -> Bool { index.map { table[$0].machine.hasLease } ?? false }
 
-    /// Returns whether the head of the session's local queue holds the lock (`holder`) or is still trying to acquire it
-    /// (`contender`). Returns nil if the session is not queued.
+    /// Returns `holder` if the head of the session's local queue holds the lock, and otherwise `contender`. Returns nil
+    /// if the session is not queued behind a head.
     func ahead(of index: Int) -> Refusal.Ahead? {
         guard localQueues.isQueued(index) else { return nil }
         return isHolder(localQueues.head(for: index)) ? .holder : .contender
     }
 
-    /// Returns the refusal for requests that time out in this session's local queue. If the head of the queue holds the
-    /// lock, the refusal reports that holder. Otherwise the result is the nodes' latest refusal, or nil if there is
-    /// none.
+    /// Returns the refusal to report when a request times out in this session's local queue. If the head of the queue
+    /// holds the lock, the refusal names that holder. Otherwise this is the nodes' latest refusal, if any.
     private func sharedRefusal(for index: Int) -> SharedRefusal? {
         guard let head = localQueues.head(for: index), isHolder(head) else {
             return localQueues.latestRefusal(for: index)
@@ -104,8 +103,8 @@ extension Sessions {
         return [table[head].want]
     }
 
-    /// Handles the deadline of a queued request. If a ``SharedRefusal`` shows that the request cannot have the lock,
-    /// the request is refused. Otherwise it becomes `overdue`, and waits for the result of the next attempt.
+    /// Handles a request that reaches its deadline in the local queue. Refuses the request if a ``SharedRefusal`` shows
+    /// that the lock is unavailable. Otherwise the request waits for the next attempt's result.
     private mutating func endWait(of index: Int, effects: inout Effects) {
         let shared = sharedRefusal(for: index)
         if let shared, shared.answers(table[index], behind: waitingHead(for: index, at: effects.now)) {
@@ -116,30 +115,27 @@ extension Sessions {
         hurryHead(of: index, at: effects.context)
     }
 
-    /// Shortens the wait of the first session in the local queue, if a request behind it has passed its deadline. That
-    /// request cannot finish until the first session's next attempt shows whether the lock is free.
+    /// Shortens the wait of the local queue's head if a request behind the head has passed its deadline. That request
+    /// needs the result of the head's next attempt.
     private mutating func hurryHead(of index: Int, at context: borrowing Context) {
         guard localQueues[hasOverdueWith: index], let head = localQueues.head(for: index) else { return }
         switch table[head].wait {
         case .capacity: table[head].wait.shorten(to: context.now + Backlog.shortestWait(context.policy))
-        // Shorten a backoff after a refusal, but never after split votes. After split votes, `latestRefusal` is nil.
+        // If competing clients split the nodes' votes, `latestRefusal` is nil, and the full backoff applies.
         case .backoff where localQueues.latestRefusal(for: index) != nil: table[head].wait.shorten(to: context.now)
         default: break
         }
     }
 
-    /// Resolves the *overdue* requests, which are still queued after their deadline. Called when the attempt of session
-    /// `index` has finished.
+    /// Handles the requests in the local queue whose deadlines have passed, after an attempt of session `index`.
     ///
-    /// An overdue request is refused if the ``SharedRefusal`` shows that it cannot have the lock. Otherwise the request
-    /// normally waits for the result of the next attempt.
-    ///
-    /// The next attempt may be far off if session `index` remains the head of the queue. In that case, the overdue
-    /// request makes a last attempt of its own, or is refused if the lock has no room for another holder.
+    /// A request is refused if the ``SharedRefusal`` shows that it cannot have the lock. The remaining requests wait
+    /// for the next attempt's result, or make a last attempt of their own if the lock has room for them.
     private mutating func answerOverdue(after index: Int, effects: inout Effects) {
         guard exchange(&localQueues[hasOverdueWith: index], with: false),
             let shared = sharedRefusal(for: index)
         else { return }
+        // If session `index` remains the head, the next attempt may be too far off to wait for.
         let isLastChance = !localQueues.isQueued(index) && table[index].machine.state != .ended
         var waiters = waitingHead(for: index, at: effects.now)
         for other in localQueues.waiters(with: index) where other != index && !localQueues.isCompanion(other) {
@@ -178,7 +174,7 @@ extension Sessions {
         }
     }
 
-    /// Starts an attempt, or adds it to the backlog if the nodes are busy (queued, overdue or backoff → capacity).
+    /// Starts an attempt, or adds it to the backlog if the nodes are busy.
     private mutating func tryNow(_ index: Int, effects: inout Effects) {
         guard backlog.mustWait(effects.nodes, at: effects.context) else {
             return beginAttempt(index, effects: &effects)
@@ -190,7 +186,7 @@ extension Sessions {
         hurryHead(of: index, at: effects.context)
     }
 
-    /// Sends an attempt to the nodes (capacity → votes).
+    /// Sends an attempt to the nodes.
     mutating func beginAttempt(_ index: Int, effects: inout Effects) {
         precondition(!effects.batch.isShuttingDown, "cannot begin an attempt during shutdown")
         table[index].wait = .votes
@@ -208,28 +204,26 @@ extension Sessions {
         followUp(table[index].acquire(acquisition, effects: &effects), of: index, effects: &effects)
     }
 
-    /// Fails an attempt that the backlog could not admit in time, as if all nodes had failed (capacity → refused,
-    /// backoff or queued).
+    /// Fails an attempt that could not be sent in time because the nodes were busy. Every node counts as failed.
     private mutating func failWithoutCapacity(_ index: Int, effects: inout Effects) {
         backlog.reportOverload(&effects.batch)
         backlog.remove(index)
         followUp(table[index].failWithoutCapacity(effects: &effects), of: index, effects: &effects)
     }
 
-    /// Handles the outcome of an attempt (votes → granted, refused, backoff or queued). Also resolves the requests in
-    /// the same local queue that are past their deadline and were waiting for this outcome.
+    /// Handles the outcome of an attempt, both for its session and for the other requests in the same local queue.
     mutating func followUp(_ outcome: LockSession.Outcome?, of index: Int, effects: inout Effects) {
         switch outcome {
         case nil: return
         case .granted: recordGrant(to: index, effects: &effects)
         case .refused(let refusal):
-            // The session has ended. If it made its attempt from behind the head of the local queue (see
-            // ``Companions``), remove it from the queue now, so that it is not told to try again.
+            // The session has ended. If it is queued behind the local queue's head (see ``Companions``), remove it now,
+            // so that it does not get another turn.
             if recordRefusal(refusal, of: index, effects: &effects) { localQueues.leave(index) }
         case .retry(let refusal):
             permits.giveBack(index)
-            // Subscribe before recording the refusal. For a request that is alone on its resource, subscribing creates
-            // the local queue that stores the refusal.
+            // Subscribe before recording the refusal. The refusal is stored in the local queue, which may not exist
+            // until `listen` creates it.
             if refusal.reason == .heldByAnother,
                 table[index].request.deadline > effects.now + Limits.shortestWatchedWait
             {
@@ -252,15 +246,15 @@ extension Sessions {
         }
         localQueues.recordGrant(index, at: effects.now)
         if !localQueues.isQueued(index) { answerOverdue(after: index, effects: &effects) }
-        // A reader or permit holder leaves the local queue, so that the next request can start its attempt.
+        // Read locks and semaphores allow several holders, so leave the local queue and let the next request try.
         if table[index].request.mode.hasSharedHolders { localQueues.leave(index) }
     }
 
-    /// Shares a refusal with the other requests in the local queue. A refusal caused by split votes does not prove that
-    /// the lock is held, so it is shared only if it is reported as an outage.
+    /// Shares a refusal with the other requests in the local queue. Split votes do not prove that the lock is held, so
+    /// they are shared only if they are reported as an outage.
     ///
-    /// - Returns: Whether the session made its attempt while still in the local queue (see ``Companions``), and now
-    ///   waits there again.
+    /// - Returns: True if the session is behind the head of the queue (see ``Companions``), and must wait for its turn
+    ///   again.
     @discardableResult
     private mutating func recordRefusal(_ refusal: Refusal, of index: Int, effects: inout Effects) -> Bool {
         guard !refusal.isSplit || refusal.reason != .heldByAnother else {
@@ -273,7 +267,7 @@ extension Sessions {
         return wasCompanion
     }
 
-    /// Schedules the next attempt after a refusal (votes → backoff).
+    /// Schedules the next attempt after a refusal.
     private mutating func planRetry(of index: Int, after refusal: Refusal, effects: inout Effects) {
         let polls = mustPoll(index, effects: effects)
         let next = table[index].nextAttempt(after: refusal, polls: polls, effects: &effects)
@@ -289,9 +283,11 @@ extension Sessions {
 
     /// Whether the session's next attempt joins the nodes' wait queues.
     ///
-    /// A request that polls normally does not join. The nodes would reserve the free lock for it, and the lock would
-    /// stay unused until the next poll. The exception is a request that readers or permit holders block. That request
-    /// must join to keep new holders out, or their leases could overlap forever.
+    /// Normally, a polling request does not join. The nodes would reserve the free lock for it, and the lock would stay
+    /// unused until the next poll.
+    ///
+    /// A polling request does join if it is waiting for readers or permit holders. Joining keeps out new holders, whose
+    /// leases could otherwise overlap forever.
     private func joinsQueues(_ index: Int, effects: borrowing Effects) -> Bool {
         guard !localQueues.isCompanion(index) else { return false }
         return !mustPoll(index, effects: effects) || table[index].refusals.blockers.hasSharedHolders
@@ -303,8 +299,8 @@ extension Sessions {
             && !(localQueues.canListen(for: index) && effects.nodes.canNotify(effects.policy))
     }
 
-    /// Starts a backoff. The backoff ends at the request's deadline at the latest, so that the request makes a last
-    /// attempt then. If the deadline has already passed, as it may after split votes, the full backoff applies.
+    /// Starts a backoff until `end`. If the request's deadline falls within the backoff, the backoff ends at the
+    /// deadline, so that the request can make a last attempt.
     private mutating func backOff(_ index: Int, until end: Instant, at now: Instant) {
         let deadline = table[index].request.deadline
         table[index].wait = .backoff(until: now < deadline ? min(end, deadline) : end)
@@ -334,8 +330,8 @@ extension Sessions {
         tryNow(index, effects: &effects)
     }
 
-    /// Switches the waiters that can no longer receive notifications to polling, by shortening their backoff. Their
-    /// next attempt normally removes them from the nodes' wait queues.
+    /// Shortens the backoff of each waiter that can no longer receive notifications, so that the waiter starts to poll.
+    /// The waiter normally leaves the nodes' wait queues with its next attempt.
     mutating func beginPolling(effects: inout Effects) {
         for head in localQueues.listeningHeads where mustPoll(head, effects: effects) {
             guard case .backoff = table[head].wait else { continue }
@@ -352,16 +348,16 @@ extension Sessions {
             let deadline = table[index].request.deadline
             switch table[index].wait {
             case .overdue: table[index].wait = .queued
-            // Shorten the backoff only if the deadline has just moved earlier. Shortening it in every case would cut
-            // off a backoff after split votes, which is allowed to end after the deadline.
+            // Shorten the backoff only if the deadline has just moved earlier. A backoff may outlast the deadline on
+            // purpose, when competing clients have split the votes.
             case .backoff where deadline < before: table[index].wait.shorten(to: deadline)
             default: break
             }
         }
     }
 
-    /// Handles a ``HolderLookup`` that has found the lock held during an outage. This session and the sessions queued
-    /// behind it are now waiting for that holder, so the outage no longer extends their deadlines.
+    /// Stops extending this local queue's deadlines for an outage. A ``HolderLookup`` has shown that the lock is held,
+    /// so the sessions would have to wait even without the outage.
     mutating func waitForHolder(_ index: Int, refusal: Refusal, effects: inout Effects) {
         for waiter in [index] + localQueues.waiters(with: index) { table[waiter].endOutage(at: effects.context) }
         let deadline = table[index].request.deadline

@@ -1,7 +1,7 @@
 // Sends attempts, and carries out each ``LockMachine/AttemptAction``.
 
 extension LockSession {
-    /// The result of an attempt. Except for `retry`, the caller has already received the result.
+    /// The result of an attempt. A grant or a final refusal has already been reported to the lock's requester.
     enum Outcome: Sendable {
         case granted
         case retry(after: Refusal)
@@ -11,17 +11,16 @@ extension LockSession {
     /// Sends `SET key ownerID NX PX ttl` to all nodes, or the script that also handles waiters and fencing.
     mutating func acquire(_ acquisition: Verb.Acquisition, effects: inout Effects) -> Outcome? {
         machine.beginAttempt(as: effects.newOwnerID(), proposedToken: acquisition.proposedToken, at: effects.context)
-        // Reset `refusals` from the previous attempt. A plain SET is always the first attempt, so skip the reset there,
-        // which saves a heap allocation.
+        // Clear the previous attempt's refusals. A plain SET has no previous attempt, and skipping the call saves a
+        // heap allocation.
         if acquisition != .plain { refusals.beginAttempt() }
         var command = command(.acquire(milliseconds: request.ttl.millisecondsRoundedUp, acquisition))
         command.entry = queue?.entry
         // Under contention, send the script's source if the node may not have cached it. A resend after a NOSCRIPT
         // error could be too late for this attempt, and the request would not join that node's wait queue.
         //
-        // An uncontended first attempt sends only the digest, to stay in order with an earlier release. If the node has
-        // lost its scripts, that release fails with NOSCRIPT and is resent. An acquire that included the source would
-        // run before the resent release.
+        // An uncontended first attempt sends only the script's digest. With the source, the attempt could overtake an
+        // earlier release that fails with NOSCRIPT and must be resent.
         let isContended = machine.attempt.number > 1 || effects.nodes.wantsSubscriptions
         if queue?.hasEntries == true, isContended { command.scriptMode = .loaded }
         return askAllNodes(command, effects: &effects)
@@ -33,12 +32,12 @@ extension LockSession {
         precondition(request.maximumAttempts == 1, "an adoption must have exactly one attempt")
         self.adoption = adoption
         machine.beginAttempt(as: adoption.ownerID, at: effects.context)
-        // Mark all nodes for the later release, because the previous holder may have set the key on any node, even one
-        // that is unreachable now.
+        // The release must later go to all nodes. The process that acquired this lease may have set the key on any
+        // node, even one that is unreachable now.
         machine.recordSent(to: effects.nodes.all)
         var command = command(.extend(milliseconds: request.ttl.millisecondsRoundedUp))
-        // Send the script's source, to avoid a second round trip for loading the script. On a slow node, that delay
-        // could make the adoption's only attempt time out.
+        // Send the script's source, because `adopt` has only one attempt. On a slow node, a second round trip to load
+        // the script could make that attempt time out.
         command.scriptMode = .source
         return askAllNodes(command, effects: &effects)
     }
@@ -251,8 +250,8 @@ extension LockSession {
         guard effects.policy.hasQueues, refusal.reason == .heldByAnother, !refusal.isSplit else {
             return false
         }
-        // The request has not joined the wait queues yet. Joining needs a sort key, which comes from the nodes' clocks.
-        // Retry immediately if the sort key is known, or after the first attempt, which reads the clocks.
+        // Retry immediately to join the wait queues if the request's sort key is known, or if this was the first
+        // attempt. The first attempt reads the nodes' clocks, which provide the sort key.
         guard queue?.hasEntries == true else { return machine.attempt.number == 1 || queue?.entry.order != .last }
         let id = id
         queue?.reportPosition(of: id, after: refusal, effects: &effects)

@@ -1,4 +1,4 @@
-// Sends renewals and repairs, and carries out each ``LockMachine/RenewalAction``.
+// Sends renewals, restores missing keys (*repairs*), and carries out each ``LockMachine/RenewalAction``.
 
 extension LockSession {
     mutating func handleLeaseTimer(effects: inout Effects) {
@@ -25,9 +25,9 @@ extension LockSession {
 
     mutating func sendRenewal(effects: inout Effects) {
         guard let (renewal, nodes) = machine.takeRenewalToSend(at: effects.now) else { return }
-        // Restore a lost key (see ``Reclaim``) only on nodes that were recently confirmed as the primary. On other
-        // nodes the command would wait for a new ``PrimaryCheck``. The quarantine could end during that wait, which
-        // would make the reclaim unsafe.
+        // Restoring a lost key (``Reclaim``) is safe only during the node's quarantine, while the node grants no locks.
+        // Skip a node that was not recently confirmed as the primary. The write would have to wait for that
+        // confirmation, and the quarantine could end meanwhile.
         let reclaimed = nodes.filter {
             Reclaim(on: $0, for: self, effects: effects)?.isAllowed == true
                 && effects.nodes.isConfirmed($0, at: effects.context)
@@ -130,31 +130,30 @@ extension LockSession {
     }
 
     mutating func recordRepair(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) {
-        // Ignore the reply if a renewal has succeeded since this repair was sent. The repair used the old expiry, so
-        // the repaired key may expire before the renewed lease does. The node's vote on that renewal is used instead.
+        // Ignore the reply if the lease was renewed while the key was being restored. The restored key got the lease's
+        // old expiry, so rely on the node's renewal vote instead.
         guard round == keys.round else { return }
         keys.update(node, by: vote, round: round)
         if vote == .granted { effects.reportStep(.repaired(id, node: node)) }
     }
 
     /// Handles a key that has disappeared from a running server. The lease is lost if no quorum still has the key.
-    /// Otherwise the key is repaired after the next successful renewal.
+    /// Otherwise the key is set again after the next successful renewal.
     private mutating func handleMissing(_ key: ConfirmedKeys.Keys?, on node: Int, effects: inout Effects) {
         guard effects.policy.watchesClocks, machine.isHeld, let early = key?.timeLeft(at: effects.context)
         else { return }
         effects.nodes.reportVanishedKey(on: node, early: early, into: &effects.batch)
-        // Count only the keys from the latest successful attempt or renewal, and from repairs since then. Older keys
+        // Count only the keys from the latest successful attempt or renewal, and keys restored since then. Older keys
         // expire before the lease does.
         loseUnlessQuorum(keys.latest.nodes, reason: .keyGone, effects: &effects)
     }
 
     /// Handles a node that has lost its data, or whose clock has jumped forward.
     ///
-    /// - If an attempt is in progress and the node is now in quarantine, the node's grant is discarded.
-    /// - If the lock is held, a renewal normally starts immediately. After a data loss, that renewal will ``Reclaim``
-    ///   the key.
-    /// - A renewal that is already in flight may have reached the node before the data loss or clock jump. That renewal
-    ///   is resent to the node, and another renewal follows.
+    /// If the lock is still being acquired and the node is now in quarantine, the node's grant is discarded.
+    ///
+    /// If the lock is held, the session normally renews at once, to extend or restore its key. A renewal in progress
+    /// asks the node again, because the earlier vote may be stale.
     ///
     /// - Parameter shortening: How much earlier than expected the node's keys may expire.
     mutating func handleShortenedKeys(on node: Int, by shortening: Nanoseconds, effects: inout Effects) -> Outcome? {

@@ -38,7 +38,7 @@ extension LockSession {
 
     private func reportUnnoticedLoss(effects: inout Effects) {
         let release = machine.release
-        // Report a loss only while the lease is still valid. After that, missing keys may simply have expired.
+        // Report a loss only if the lease's validity has not run out. Otherwise the keys may simply have expired.
         guard release.showsLoss(effects.policy.quorum), !release.followsLoss, effects.now < machine.lease.validUntil
         else { return }
         let votes: [Vote] = effects.nodes.all.map { node in
@@ -51,8 +51,10 @@ extension LockSession {
         effects.answer(.foundGone(id, loss))
     }
 
-    /// Handles the release timer. An ordinary release stops waiting for replies. A release that must keep the key (see
-    /// ``MinimumHold``) is retried until its time limit, on the nodes that failed and are responsive again.
+    /// Called when the release timer fires. Normally ends the wait for the nodes' replies.
+    ///
+    /// During a ``MinimumHold``, this method instead resends the release to the nodes that failed, until the time for
+    /// retries runs out.
     mutating func retryOrEndRelease(effects: inout Effects) {
         guard minimumHold.planRetry(ttl: request.ttl, at: effects.context) else {
             if effects.now < minimumHold.end { effects.answer(.minimumHoldNotKept(id)) }
@@ -86,10 +88,10 @@ extension LockSession {
         effects.answer(.detached(id, wasHeld: true))
     }
 
-    /// Handles a lease that its holder has dropped without a release. Normally the keys are just left to expire.
+    /// Handles a lease that its holder has dropped without a release.
     ///
-    /// If the keys would expire before the minimum hold time ends, this method releases the lease instead. Such a
-    /// release does not delete the keys, but extends them to the end of the minimum hold.
+    /// Normally the keys are left to expire. If they would expire before the minimum hold ends, a release extends their
+    /// TTL to the end of the minimum hold.
     mutating func drop(effects: inout Effects) {
         let minimumHoldEnd = machine.lease.start + (request.minimumHold ?? .zero)
         if machine.isHeld, minimumHoldEnd <= keys.latest.expiry {

@@ -1,8 +1,10 @@
 /// The engine's state of one lock request, from the call until the refusal or the release.
 ///
-/// The session passes events to its ``LockMachine``, and carries out the resulting actions. Each mechanism that is not
-/// part of Redlock itself has a separate property here. These mechanisms own their state and only read the machine, so
-/// none can grant or extend a lease. The three LockSession+ files follow the life of a lock: acquire, hold, release.
+/// The session passes events to its ``LockMachine``, and carries out the resulting actions. Features beyond the Redlock
+/// algorithm, such as wait queues, keep their state in separate properties. These features only read the `LockMachine`,
+/// so they cannot grant or extend a lease.
+///
+/// The three LockSession+ files cover acquiring, holding and releasing.
 struct LockSession: Sendable {
     let id: SessionID
     let requestedAt: Instant
@@ -57,14 +59,14 @@ struct LockSession: Sendable {
         return Command(.verb(verb), key: request.key, ownerID: machine.attempt.ownerID, mode: request.mode)
     }
 
-    /// Whether a command of this session should still be sent, after it has been waiting for a connection.
+    /// Whether this session still needs a command that was queued while the node had no connection.
     func wants(_ purpose: Purpose) -> Bool {
         switch purpose {
         case .attempt(_, let number): number == machine.attempt.number && (machine.isAcquiring || machine.isHeld)
         case .raise(_, let number, let round):
             wants(.attempt(id, number: number)) && round == machine.attempt.fencing?.raises
-        // Send the latest renewal even if the other nodes have already decided its result. The reply shows whether this
-        // node still has the key, or the key must be restored.
+        // Send the latest renewal even if the other nodes have already decided its result. The reply shows whether the
+        // key must be restored on this node.
         case .extend(_, let round): machine.isHeld && round == machine.lease.rounds
         case .lookup: machine.isUndecided
         case .repair: false
@@ -84,8 +86,8 @@ struct LockSession: Sendable {
         }
     }
 
-    /// Handles the timer that fires at ``deadline(_:)``. ``Sessions`` handles the timer of a session that is waiting
-    /// for an attempt.
+    /// Handles the session's timer (see ``deadline(_:)``) during an attempt or after the grant. Before and between
+    /// attempts, ``Sessions`` handles the timer instead.
     mutating func handleTimer(effects: inout Effects) -> Outcome? {
         switch machine.state {
         case .acquiring: return failAttempt(machine.attempt.isOverdue ? .unavailable : .expired, effects: &effects)
@@ -99,9 +101,8 @@ struct LockSession: Sendable {
 
     /// Begins the shutdown of this session: refuses a pending request, or tells the holder to stop.
     ///
-    /// If the holder might never release its lease (see ``AcquireRequest/isScoped``), renewals stop, so that the
-    /// shutdown can finish. The keys are not deleted before the validity ends, because the holder's work may still be
-    /// running.
+    /// Unless ``AcquireRequest/isScoped`` is true, the holder might never release its lease, so renewals stop. The keys
+    /// stay until the validity ends, because the holder's work may still be running.
     mutating func shutDown(ahead: Refusal.Ahead?, effects: inout Effects) {
         abandon(.shutDown, ahead: ahead, effects: &effects)
         releasesAtExpiry = true

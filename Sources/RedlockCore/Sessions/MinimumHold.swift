@@ -1,8 +1,8 @@
 /// Keeps the key on the nodes after the release, until the minimum hold time has passed.
 ///
-/// If a plain release fails, no harm is done, because the key expires anyway. If a release fails to keep the key,
-/// another client may repeat the work. The rule: *retry the release until a quorum has kept the key, for at most one
-/// TTL.* Any two quorums share a node, so no other client can then acquire the lock.
+/// Instead of deleting the key, the release sets the key to expire at the end of the minimum hold. If that fails, the
+/// key may expire early, and another client may repeat the work. The rule: *retry the release until a quorum has kept
+/// the key, for at most one TTL.* Any two quorums share a node, so no other client can then acquire the lock.
 struct MinimumHold: Sendable {
     /// The end of the minimum hold time, at which the key expires. Set only if the release keeps the key.
     private(set) var end = Instant.distantPast
@@ -17,7 +17,7 @@ struct MinimumHold: Sendable {
 
     mutating func beginWork() { hasWorked = true }
 
-    /// Decides whether the release must keep the key, and if so, schedules the first retry.
+    /// Decides whether the release must keep the key. If so, schedules a retry in case the release fails.
     ///
     /// - Parameter length: The minimum hold time; nil if the lock has none.
     mutating func beginRelease(of lease: borrowing HeldLease, length: Nanoseconds?, at context: borrowing Context) {

@@ -1,13 +1,14 @@
 /// Tracks which permits of a semaphore are free, according to the nodes that refused an attempt.
 ///
 /// If each node only counted its holders, different quorums could admit more holders than there are permits. So each
-/// permit is a separate exclusive lock, and an attempt asks for one specific permit. The rule: *the next attempt asks
-/// for a permit that the most nodes reported free. A request may overtake earlier waiters only if a free permit remains
-/// for each of them.*
+/// permit is a separate exclusive lock, and an attempt asks for one specific permit.
+///
+/// The rule: *the next attempt asks for a permit with the highest number of "free" reports. A request may overtake
+/// earlier waiters only if a free permit remains for each of them.*
 struct FreePermits: Sendable {
     /// For each permit, the number of nodes that report it free. Empty before the first report.
     private var counts: [UInt8] = []
-    /// The permits that earlier attempts found held on a quorum. Later reports that such a permit is free are ignored.
+    /// The permits that were taken on a quorum in earlier attempts. They are never counted as free.
     var held: [UInt16] = []
 
     /// Adds one node's report, which has a flag for each permit: true if the permit is free.
@@ -16,13 +17,12 @@ struct FreePermits: Sendable {
         for permit in isFree.indices where isFree[permit] && !held.contains(UInt16(permit)) { counts[permit] += 1 }
     }
 
-    /// Whether some permit may be free on a quorum. `unknown` is the number of nodes that have not refused, and so have
-    /// reported nothing.
+    /// Whether some permit may be free on a quorum. `unknown` is the number of nodes that have not refused.
     func mayHaveQuorum(_ quorum: Quorum, unknown: Int) -> Bool {
         counts.contains { $0 > 0 && Int($0) + unknown >= quorum.least }
     }
 
-    /// Returns the permits that the most nodes reported free, or all permits if none was reported free.
+    /// Returns the permits with the highest number of "free" reports. Returns all permits if none was reported free.
     func best(of count: UInt16) -> [UInt16] {
         let most = counts.max() ?? 0
         return (0..<count).filter { most == 0 || counts[Int($0)] == most }

@@ -19,7 +19,7 @@ struct SessionTable: Sendable {
     /// The maximum number of sessions. Only tests change this limit.
     var capacity = Limits.sessions
     private(set) var deadlines = DeadlineQueue()
-    /// The number of active sessions, and (below) the number of sessions that hold a lease.
+    /// The number of active sessions.
     private(set) var count = 0
     private(set) var heldCount = 0
     private var sessions: [LockSession] = []
@@ -49,7 +49,7 @@ struct SessionTable: Sendable {
             ? index : nil
     }
 
-    /// Whether a command should still be sent, after it has been waiting for a connection.
+    /// Whether a command that had to wait for a connection is still needed.
     func wants(_ purpose: Purpose) -> Bool {
         switch purpose {
         case .release, .adminRequest, .none: true

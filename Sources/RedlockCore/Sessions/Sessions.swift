@@ -1,9 +1,8 @@
 /// The part of the engine that serves callers. Routes each input to its ``LockSession``, and decides when a session may
 /// send to the nodes.
 ///
-/// A session knows only its own request, so coordination between sessions happens here. ``LocalQueues`` lets one
-/// session per resource make attempts, and the ``Backlog`` delays attempts and renewals while the nodes have no
-/// capacity. Neither can grant a lock. Wait.swift moves a session through both.
+/// Two queues can delay a session, but neither can grant a lock (see Wait.swift). ``LocalQueues`` lets only one session
+/// per resource make attempts. The ``Backlog`` delays attempts and renewals while the nodes are busy.
 struct Sessions: Sendable {
     var table = SessionTable()
     var localQueues = LocalQueues()
@@ -56,8 +55,8 @@ extension Sessions {
         return true
     }
 
-    /// Handles a forward jump of the wall clock. Each session assumes that `gain` has really passed, which shortens the
-    /// validity of its lease.
+    /// Handles a forward jump of the wall clock by `gain`. That much time may have passed unnoticed, so each session
+    /// shortens the validity of its lease.
     mutating func recordClockGain(_ gain: Nanoseconds, effects: inout Effects) {
         for index in table.used {
             guard let validUntil = table[index].machine.recordClockGain(gain, at: effects.context) else { continue }
@@ -100,8 +99,8 @@ extension Sessions {
             table[index].recordRenewalVote(vote, reply: reply, from: node, round: round, effects: &effects)
         case .repair(_, let round): table[index].recordRepair(vote, from: node, round: round, effects: &effects)
         case .lookup:
-            // This reply says who holds the lock. Ignore it if the session is behind the head of its local queue (see
-            // ``Companions``), because the session now waits for the head's result.
+            // This reply says who holds the lock. Ignore the reply if the session has gone back to waiting behind
+            // another session in its local queue.
             if !localQueues.isQueued(index),
                 let refusal = table[index].recordLookup(reply?.answer, from: node, policy: effects.policy)
             {
@@ -112,15 +111,14 @@ extension Sessions {
         }
     }
 
-    /// Turns a vote into a failure if it reports an implausible fencing counter. A plausible counter is cached, so that
-    /// the next proposed token is higher.
+    /// Checks the fencing counter in a vote. An implausible counter turns the vote into a failure. A plausible counter
+    /// is cached, so that the next proposed token exceeds it.
     private mutating func checkCounter(in vote: Vote, from node: Int, attempt: UInt32, of index: Int, policy: Policy)
         -> Vote
     {
         guard case .fencingTokenTooLow(let counter) = vote else { return vote }
-        // A counter that is too large to be a timestamp is plausible only if other nodes confirm it in the same
-        // attempt. Confirmations are kept only for the current attempt, so reject such a counter in a late reply to an
-        // earlier attempt.
+        // A fencing counter above `Limits.fencingProposal` may be corrupt, so it is compared with the other counters of
+        // the same attempt. That is possible only for the current attempt.
         let isCurrent = attempt == table[index].machine.attempt.number
         let isPlausible =
             isCurrent
@@ -146,8 +144,8 @@ extension Sessions {
         case .listenerFailed: beginPolling(effects: &effects)
         case .subscription(let id?, isConfirmed: false): localQueues.forgetSubscription(of: id, on: node)
         case .subscription(let id, _):
-            // Wake the first waiter as if the lock had been released. It may have missed a release that was published
-            // before the subscription took effect.
+            // A release may have been published before the subscription took effect. So wake the first waiter as if the
+            // lock had been released.
             if let head = id.flatMap(localQueues.head) { notify(head, by: node, effects: &effects) }
         case .received(let message, let name):
             for head in localQueues.heads(listeningTo: name) {
@@ -173,7 +171,7 @@ extension Sessions {
     mutating func applyChanges(effects: inout Effects) {
         takeTurns(effects: &effects)
         while let index = table.nextChange() {
-            // Loop, because a renewal that fails immediately may start the next renewal.
+            // Loop, because a renewal may fail immediately and leave another renewal to send.
             while table[index].machine.hasUnsentRenewal, !backlog.mustWait(effects.nodes, at: effects.context) {
                 table[index].sendRenewal(effects: &effects)
             }

@@ -167,8 +167,8 @@ package struct DeadlineQueue: Sendable {
 }
 
 extension Array {
-    /// Returns the first element whose `part` has the most common value. Used to choose the answer that most nodes
-    /// agree on, so that a single node cannot determine the result.
+    /// Returns the first element whose `part` has the most common value. Callers use this method to choose among the
+    /// nodes' answers, so that one node cannot outvote the others.
     package func mostCommon(by part: (Element) -> some Equatable) -> Element? {
         let parts = map(part)
         return zip(self, parts.map { one in parts.count { $0 == one } }).max { $0.1 < $1.1 }?.0

@@ -151,8 +151,8 @@ extension NodeAddress {
         guard !host.utf8.contains(0x20), host.printable == host else {
             throw error("a host name cannot contain spaces or control characters")
         }
-        // `|` separates the old node list from the new one. Accepting it in a host name would merge the two lists into
-        // one, and break mutual exclusion between clients.
+        // While nodes are being replaced, users write two node lists as `OLD|NEW`. Accepting `|` in a host name would
+        // merge the lists, and break mutual exclusion.
         guard !host.contains("|") else {
             throw error("a host name cannot contain '|'; give two lists of nodes in REDLOCK_NODES, or as a NodeList")
         }

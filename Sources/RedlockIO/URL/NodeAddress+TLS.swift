@@ -1,4 +1,4 @@
-// This file alone decides whether a node uses TLS:
+// Only this file decides whether a node uses TLS:
 //
 // - The URL's options are merged with the TLS files that are configured for all nodes.
 // - Any option that needs TLS turns TLS on.
@@ -74,8 +74,7 @@ extension NodeAddress {
         let modes = [sslMode, try options.choice(.tls, among: TLSMode.byName)].compactMap { $0 }
         let verifiesName = try options.verifiesName()
         var wishes = try options.verificationWishes()
-        // Only `ssl=verify-…` counts as an explicit request to verify the certificate. `ssl=true` also verifies by
-        // default, but lets other options turn verification off.
+        // `ssl=verify-…` demands certificate verification. With `ssl=true`, other options may turn verification off.
         let namesVerification = options[.tls]?.lowercased().hasPrefix("verify") == true
         if sslMode?.verifies == true || namesVerification || verifiesName == true || libpqOptions["sslcrl"] != nil {
             wishes.append(true)
@@ -102,8 +101,8 @@ extension NodeAddress {
         }
         guard store != .redis || TLSSettings.isSupported else { throw options.error(TLSSettings.missing) }
 
-        // For the SQL stores, `sslmode=require` alone encrypts without verifying the certificate. This does not apply
-        // if a CA file, a server name or a verification option is also given.
+        // For the SQL stores, `sslmode=require` encrypts without verifying the certificate, unless a CA file, a server
+        // name or a verification option is also given.
         let mayIgnoreName = modes.first == .require && settings.serverName == nil && wishes.isEmpty
         let onlyEncrypts = mayIgnoreName && URLOption.tlsMode.stores.contains(store)
         if settings.authorities != nil { wishes.append(true) }

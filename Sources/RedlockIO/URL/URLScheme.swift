@@ -30,8 +30,8 @@ struct URLScheme {
         if Self.stores[first] != nil { words.removeFirst() }
         store = Self.stores[first, default: .redis]
         requiresTLS = !Self.tlsWords.isDisjoint(with: [first] + words)
-        // Only Redis takes its layout from the suffix. For other stores, frameworks put the name of their database
-        // driver there, as in `postgresql+asyncpg`.
+        // For Redis, a suffix such as `+sentinel` selects the layout. For other stores, ignore the suffix: it names a
+        // framework's database driver, as in `postgresql+asyncpg`.
         guard let layout = store == .redis ? Self.layouts[words.joined()] : .server else { return nil }
         self.layout = layout
     }
@@ -43,8 +43,8 @@ struct URLScheme {
 }
 
 extension [UInt8] {
-    /// The URL scheme if these bytes are a node's URL or any URL with a password; otherwise nil. Such a URL must never
-    /// be printed or used as a resource name, so messages show only its scheme.
+    /// The scheme, if these bytes are a node's URL or any URL with a password; otherwise nil. The full URL may hold
+    /// secrets, so never print it or use it as a resource name.
     package var nodeScheme: String? {
         // Check for `://` first, without allocating, because this runs for the resource name of every request.
         guard let slash = firstIndex(of: UInt8(ascii: "/")), slash > 0, self[(slash - 1)...].starts(with: "://".utf8)

@@ -3,10 +3,9 @@ internal import RedlockCore
 extension Script {
     /// Releases many locks that have no waiters: the ``BatchScript`` version of ``release``.
     ///
-    /// - KEYS: the lock keys; their wait queues.
+    /// - KEYS: all lock keys, followed by the keys of their wait queues.
     /// - ARGV: all owner IDs in one string.
-    /// - Returns, for each lock key: 1 if it was deleted, 0 if not, and 2 if it was skipped because the lock has
-    ///   waiters.
+    /// - Returns, for each lock key: 1 if it was deleted, 2 if it was skipped because it has waiters, and otherwise 0.
     package static let releaseBatch = Script(
         """
         \(batchHelpers)
@@ -51,8 +50,9 @@ extension Script {
         return results
         """)
 
-    /// Lua code that reads the values of all lock keys with `MGET`. If `MGET` is not permitted, the code falls back to
-    /// `GET`, so that the batch does not fail. After a failed batch, its releases would be resent individually, and
+    /// Lua code that reads the values of all lock keys, with `GET` as a fallback if `MGET` is not permitted.
+    ///
+    /// Without the fallback, the batch would fail, and the client would resend its releases one by one. Those releases
     /// could arrive after newer acquires of the same keys.
     static let batchHelpers = """
         local count = #ARGV[1] / \(OwnerID.digits)

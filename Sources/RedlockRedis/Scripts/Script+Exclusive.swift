@@ -5,9 +5,9 @@ extension Script {
     ///
     /// - KEYS: the lock keys; their wait queues; with a fencing token, also their counters and the low-water mark.
     /// - ARGV: 1 to 5 as in ``queueHelpers``; the TTL in ms; optionally the proposed fencing token.
-    /// - Returns `OK`; `{'low', highest}` if the locks were set but the fencing token is too low; or a refusal. The
-    ///   refusal's reason is `held`, `waiter`, or, for several resources, `name` with the index of the first resource
-    ///   that is held.
+    /// - Returns `OK`, or `{'low', highest}` if the locks were set but the fencing token is too low.
+    /// - Otherwise returns a refusal with the reason `held` or `waiter`. For several resources, `name` replaces `held`,
+    ///   and that refusal gives the index of the first held resource.
     package static let acquire = Script(
         """
         \(keyHelpers)
@@ -132,8 +132,8 @@ extension Script {
         return state == 1 and 1 or 2
         """)
 
-    /// Releases a lock before its minimum hold time has passed. Instead of deleting the key, sets its TTL to the
-    /// remaining time.
+    /// Releases a lock before its minimum hold time has passed. Instead of deleting the key, sets its TTL to the rest
+    /// of the minimum hold time.
     ///
     /// - KEYS: the lock key.
     /// - ARGV: the owner ID; the remaining time in ms.

@@ -5,9 +5,9 @@ extension Script {
     /// Lua functions for fencing counters. The keys of the counters start at `KEYS[offset + 1]`. The last key is the
     /// low-water mark, which is used in place of a missing counter.
     ///
-    /// Counters never expire, because they must not depend on the node's clock. They are stored as the text that the
-    /// client sent, because Lua would round them. A lock on several resources has one token, which is higher than the
-    /// counter of each resource.
+    /// Counters never expire, because they must not depend on the node's clock. A counter is stored as the text that
+    /// the client sent, because Lua rounds large numbers when it converts them to text. A lock on several resources has
+    /// one token, which is higher than the counter of each resource.
     static let fencingHelpers = """
         -- Returns the highest counter, or an error if a counter or the proposed token is invalid. Call this before any
         -- write, because an error does not undo writes.
@@ -67,12 +67,12 @@ extension Script {
         return type(highest) == 'table' and highest or propose(count, count, ARGV[2], highest)
         """)
 
-    /// Performs one step of deleting old fencing counters. A step raises the low-water mark (the value used in place of
-    /// a missing counter) to the cutoff, and then deletes the given counters that are at or below the cutoff.
+    /// Deletes the given fencing counters that are at or below a cutoff. First raises the low-water mark, which stands
+    /// in for missing counters, to that cutoff.
     ///
-    /// Each step is atomic, so a counter is deleted only after the low-water mark covers it. If the mark is already
-    /// higher, counters above the cutoff are still kept, because the mark may be wrong and an operator may lower it.
-    /// The script fails if the mark is so high that clients may reject it.
+    /// The script is atomic, so the mark is at least as high as every deleted counter. Counters above the cutoff are
+    /// kept even if the mark is higher, because an operator may later lower a wrong mark. The script fails if the mark
+    /// is so high that clients may reject it.
     ///
     /// - KEYS: the low-water mark; the counters.
     /// - ARGV: the cutoff in µs since 1970; the age of the cutoff in µs; `1` for a dry run. The cutoff is capped at the

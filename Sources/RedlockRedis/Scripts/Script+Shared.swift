@@ -164,8 +164,8 @@ extension Script {
     /// a holder that is missing on this node.
     ///
     /// - KEYS: the lock key; its holders.
-    /// - ARGV: the value of the lock; the ``Want``; the TTL in ms; the permit's number, or `r` for a reader; `repair`
-    ///   for a repair.
+    /// - ARGV: the value of the lock; the ``Want``; the TTL in ms; the permit's number, or `r` for a reader; optionally
+    ///   the word `repair`.
     /// - Returns 1 if the holder now has at least that TTL, 2 if the holder was added, -1 if another client holds a
     ///   conflicting lock or the permit, and 0 if the holder is missing.
     package static let extendShared = Script(
@@ -196,8 +196,8 @@ extension Script {
     /// becomes free is reserved for that waiter.
     ///
     /// - KEYS: the lock key; its holders; its wait queue.
-    /// - ARGV: 1 to 5 as in ``queueHelpers``; the permit's number, `r` for a reader, or `?` to search by owner ID if
-    ///   the permit and the label are unknown.
+    /// - ARGV: the five arguments of ``queueHelpers``; the permit's number, or `r` for a reader, or `?` to search for
+    ///   the holder by owner ID.
     /// - Returns 1 if the holder was removed, and 0 if it was not found.
     package static let releaseShared = Script(
         """

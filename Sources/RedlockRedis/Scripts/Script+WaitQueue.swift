@@ -3,8 +3,11 @@ internal import RedlockCore
 extension Script {
     /// Lua code that defines the table `request` and the functions for a ``WaitQueue``. Requires ``keyHelpers``.
     ///
-    /// - ARGV 1 to 5: the value of the lock; the ``Want``; the request's sort key in the queue (its order); the
-    ///   lifetime of its queue entry in ms, or 0 to leave the queue; the ID of the client's notification channel.
+    /// - ARGV 1: The value of the lock.
+    /// - ARGV 2: The ``Want``.
+    /// - ARGV 3: The request's sort key in the queue (`ORDER`).
+    /// - ARGV 4: The lifetime of the request's queue entry in ms, or 0 to leave the queue.
+    /// - ARGV 5: The ID of the client's notification channel.
     ///
     /// A queue is a sorted set whose scores are all zero, so its members are sorted by their first word. A member is
     /// `ORDER EXPIRY LIFETIME CHANNEL WANT LABEL`, with times in ms of the node's clock.

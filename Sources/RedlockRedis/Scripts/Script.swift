@@ -9,7 +9,7 @@ package struct Script: Sendable {
     package let source: String
     package let digest: String
 
-    /// Creates a script without its comment lines, which would otherwise be sent with every `EVAL`.
+    /// Creates a script from Lua source. Strips the comment lines, so that they are not sent with every `EVAL`.
     package init(_ text: String) {
         func isComment(_ line: Substring) -> Bool { line.drop { $0 == " " }.hasPrefix("--") }
         source = text.split(separator: "\n").filter { !isComment($0) }.joined(separator: "\n")

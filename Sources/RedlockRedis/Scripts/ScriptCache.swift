@@ -4,14 +4,14 @@ internal import RedlockIO
 /// Tracks which servers have received the source of the acquire and release scripts.
 ///
 /// A server rejects the digest of a script that it has not cached, and resending the command costs a round trip. Urgent
-/// commands (`ScriptMode.loaded`) cannot afford that delay. The rule: *an urgent command includes the script's source
-/// when the script is first used on a connection, and again after the server has rejected a digest.*
+/// commands (`ScriptMode.loaded`) cannot afford that delay. The rule: *an urgent command sends the source, unless this
+/// connection has already sent it. After a rejected digest, the source is sent again.*
 struct ScriptCache {
     /// For each script digest, the nodes that have received the script's source.
     private var nodes: [String: NodeSet] = [:]
 
-    /// Chooses how to send the script of a command with `ScriptMode.loaded`: as a digest if all targets have the
-    /// script, and otherwise as source. Returns the updated command.
+    /// Returns the command with `ScriptMode.loaded` replaced by `digest` if all targets have the script, or by `source`
+    /// if they do not.
     mutating func prepare(_ command: Command, for targets: NodeSet) -> Command {
         guard command.scriptMode == .loaded else { return command }
         let script = Self.script(of: command)

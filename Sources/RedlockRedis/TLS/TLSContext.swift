@@ -69,7 +69,7 @@ final class TLSContext: @unchecked Sendable {
             throw Self.failure("cannot read a client certificate from", path: certificate)
         }
         guard unsafe libssl.SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 else {
-            // OpenSSL also fails here if the key belongs to a different certificate.
+            // The key is unreadable, is encrypted, or does not match the certificate.
             throw Self.failure("cannot read an unencrypted key for \(certificate.printable) from", path: key)
         }
         guard unsafe libssl.SSL_CTX_check_private_key(context) == 1 else {

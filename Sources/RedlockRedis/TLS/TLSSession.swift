@@ -81,7 +81,7 @@ final class TLSSession: TransportSecurity {
     // MARK: Bytes
 
     func receive(_ bytes: UnsafeRawBufferPointer) {
-        // A memory BIO accepts all bytes unless there is no memory.
+        // OpenSSL's input buffer grows as needed, so this write fails only if memory runs out.
         let count = unsafe libssl.BIO_write(received, bytes.baseAddress, Int32(bytes.count))
         precondition(count == bytes.count, "OpenSSL is out of memory")
     }

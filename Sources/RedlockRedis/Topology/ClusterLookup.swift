@@ -3,10 +3,11 @@ internal import RedlockIO
 
 /// Finds the cluster member that owns the hash slot of this client's keys.
 ///
-/// Any member can report the owner, but a member may be down or hung, and the URL may point to another cluster by now.
 /// The rule: *ask a member that the URL lists. If that member fails, or did not reply last time, also ask a few other
-/// members, and use the first reply.* One reply is enough, because the owner itself rejects commands for a slot that it
-/// has lost, and stops serving when it is cut off from the majority of the cluster.
+/// members, and use the first reply.* The URL's hosts are asked first, because they may now belong to a new cluster.
+///
+/// One reply is enough, even if it is out of date. A former owner rejects commands for a slot that it has lost. An
+/// owner that is cut off from the majority of the cluster stops serving.
 final class ClusterLookup: Lookup {
     /// Maximum number of members that are queried at the same time.
     private static let width = 3
@@ -34,8 +35,8 @@ final class ClusterLookup: Lookup {
 
     func start(_ finish: @escaping Completion) {
         self.finish = finish
-        // If a host from the URL (`informant`) replied to the last lookup, start with that host alone. Otherwise query
-        // several members at once. `take()` clears `informant`, so the next lookup queries several if this one hangs.
+        // Query several members at once, unless a host from the URL (`informant`) replied to the last lookup. Forget
+        // that host until it replies again, because it may hang this time.
         let asksOthers = known.informant.take() == nil
         urlQuery = ask(candidates.removeFirst(), isOfURL: true)
         for _ in 1..<Self.width where asksOthers { askNext() }

@@ -3,9 +3,9 @@ internal import RedlockIO
 
 /// The naming of a client's keys on a Redis node.
 ///
-/// A cluster runs a script only if all its keys are in one hash slot, and the ``DataLossMarker`` is valid only for the
-/// server that stores it. The rule: *on a cluster, all keys of a partition begin with the same hash tag.* So these keys
-/// are on one shard, and that shard acts as the node.
+/// The rule: *on a cluster, all keys of a partition begin with the same hash tag.* The tag puts the keys on one shard,
+/// which acts as the node. A script needs all its keys in one hash slot, and the ``DataLossMarker`` detects a loss only
+/// on its own server.
 package struct KeySpace: Hashable, Sendable {
     package let prefix: [UInt8]
     package let partition: Partition

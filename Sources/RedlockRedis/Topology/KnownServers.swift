@@ -1,8 +1,8 @@
 internal import RedlockCore
 package import RedlockIO
 
-/// The cached topology of one node, shared by all of a client's connections to that node. Use this class only on the
-/// event loop.
+/// Caches what a client knows about the servers behind one node, such as Sentinels or cluster members. All connections
+/// to the node share this cache. Use it only on the event loop.
 final class KnownServers {
     /// Maximum number of times per second that the node's primary is looked up. Further lookups fail without contacting
     /// a server.
@@ -17,14 +17,15 @@ final class KnownServers {
     /// The host from the cluster URL that replied to the last `CLUSTER SLOTS` lookup. The next lookup asks this host
     /// first. Nil if a connection has failed since that reply.
     var informant: NodeAddress.Endpoint?
-    /// The last `CLUSTER SLOTS` query to a host from the URL. The query stays open even if another cluster member
-    /// replies first, so that a late reply can still set ``informant``.
+    /// The last `CLUSTER SLOTS` query to a host that the URL lists. The query stays open even if another cluster member
+    /// replies first. A late reply still lets the next lookup start with this host (``informant``).
     var urlQuery: Query?
     /// Called when a Sentinel announces a new primary. If nil, the client does not subscribe to these announcements.
     var onSwitch: ((NodeAddress.Endpoint) -> Void)?
     private var sentinels: [SentinelConnection] = []
     let sentinelWatch: SentinelWatch
-    /// The number of the primary's replicas according to the last lookup. Sentinels include replicas that are down.
+    /// The number of the primary's replicas according to the last lookup. A count from a Sentinel includes replicas
+    /// that are down.
     var replicas = 0
     var partitionCheck = PartitionCheck.State.due
     private var lookups = (second: Int64(0), count: 0)

@@ -24,9 +24,8 @@ package struct Partition: Hashable, Sendable {
 
     package static func all(_ count: Int) -> [Partition] { (0..<count).map { Partition($0, of: count) } }
 
-    /// The hash tag of this partition's keys. With one partition, the tag is `{redlock}`. With several, the hash slots
-    /// are divided into one equal range per partition. The candidates `{redlock-COUNT-0}`, `{redlock-COUNT-1}`, … are
-    /// tried in order, until one hashes into this partition's range.
+    /// The hash tag of this partition's keys: `{redlock}` if there is only one partition. Otherwise each partition gets
+    /// an equal range of hash slots. Its tag is `{redlock-COUNT-N}`, with the lowest N that hashes into that range.
     var tag: [UInt8] {
         guard count > 1 else { return [UInt8]("{redlock}".utf8) }
         let candidates = (0...).lazy.map { [UInt8]("{redlock-\(count)-\($0)}".utf8) }

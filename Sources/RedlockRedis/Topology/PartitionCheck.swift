@@ -4,9 +4,10 @@ internal import RedlockIO
 /// Ensures that all clients of a cluster use the same number of partitions. Otherwise they would lock different keys
 /// for the same resource.
 ///
-/// The rule: *the first client stores its number in a key, and every client compares its own number with that key
-/// before it uses a partition.* If the shard with that key does not respond, a partition may still be used if it has a
-/// data-loss marker. The marker shows that the partition passed the check earlier.
+/// The rule: *the first client stores its number in a key, and every client checks it before using a partition.*
+///
+/// If the key's shard does not respond, a client may still use a partition that has a data-loss marker. The marker
+/// shows that the partition has passed this check before.
 enum PartitionCheck {
     enum State {
         case due
@@ -23,8 +24,7 @@ enum PartitionCheck {
 
     /// Returns the commands that store the number of partitions (`SET NX`) and read it back (`GET`).
     ///
-    /// - Parameter isReadOnly: Whether to only read the number of partitions, without storing this client's number if
-    ///   the key is missing.
+    /// - Parameter isReadOnly: Whether to omit the `SET NX`.
     static func questions(_ keys: KeySpace, isReadOnly: Bool) -> [[[UInt8]]] {
         let store = ["SET"].words + [keys.partitionCount] + [String(keys.partition.count), "NX"].words
         return (isReadOnly ? [] : [store]) + [["GET"].words + [keys.partitionCount]]

@@ -8,7 +8,7 @@ final class Query {
 
     /// The replies received so far: first to `AUTH` and `SELECT`, then to the questions.
     private var replies: [Reply] = []
-    /// The callback for the pending questions; nil if no questions are pending.
+    /// The callback that receives the replies; nil if no replies are awaited.
     private var answer: Completion?
     private let address: NodeAddress
     private let connectors: Connectors
@@ -22,7 +22,7 @@ final class Query {
         socket = RedisSocket(to: address, by: connectors, expecting: .keys)
     }
 
-    /// Connects, and sends the questions.
+    /// Connects, and sends this query's Redis commands (`questions`).
     ///
     /// - Parameters:
     ///   - onMessage: Receives Pub/Sub messages. If nil, the connection is closed after the last reply.
@@ -57,10 +57,10 @@ final class Query {
 
     var isClosed: Bool { socket.isClosed }
 
-    /// Whether the connection is open, and all questions are answered.
+    /// Whether the connection is open, and no replies are awaited.
     var isIdle: Bool { answer == nil && !socket.isClosed }
 
-    /// Sends this query's commands. To repeat them on the open connection, wait until ``isIdle`` is true.
+    /// Sends this query's commands. Callers other than `start` must first check ``isIdle``.
     func askAgain(answer: @escaping Completion) {
         var formatter = CommandFormatter()
         self.answer = answer

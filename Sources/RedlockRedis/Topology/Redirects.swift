@@ -4,9 +4,9 @@ internal import RedlockIO
 /// Handles the redirects and related errors of a Redis cluster.
 ///
 /// - `MOVED` or `CLUSTERDOWN`: The connection is closed, and the next connection looks up the owner of the slot.
-/// - `ASK`: The slot is migrating, and the key has already moved. The rule: *the command is forwarded to the other
-///   server, unless it would set a key.* So holders can renew, but no lock is acquired on the other server, which the
-///   client does not monitor for restarts.
+/// - `ASK`: The slot is migrating, and the key is already on the target server. The rule: *forward the command, unless
+///   it would set a key.* The client does not monitor the target for restarts, so it renews locks there but acquires
+///   none.
 /// - `TRYAGAIN`: The vote fails. A release is retried if the migration ends soon; otherwise its key is left to expire.
 final class Redirects: ReplySource {
     private final class Entry {

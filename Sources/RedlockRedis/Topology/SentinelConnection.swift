@@ -4,12 +4,13 @@ internal import RedlockIO
 /// The connections to one Sentinel: one for queries, and optionally one for failover announcements. They stay open, so
 /// that looking up the primary again normally needs no new connections.
 final class SentinelConnection {
-    /// The query of an earlier lookup, kept to reuse its connection.
+    /// A finished query, kept so that its connection can be reused.
     private var spare: Query?
     private var subscription: Query?
 
-    /// Sends the commands in `questions` to the Sentinel. They must be the same in each call, because a reused query
-    /// repeats its original commands. The caller has exclusive use of the returned query until ``putBack(_:)``.
+    /// Sends the commands in `questions` to the Sentinel. Pass the same commands in each call, because a ``Query`` is
+    /// reused and always sends its original commands. The caller has exclusive use of the returned query until
+    /// ``putBack(_:)``.
     ///
     /// - Parameter onSwitch: Receives the Sentinel's failover announcements. If nil, no subscription is opened.
     func ask(

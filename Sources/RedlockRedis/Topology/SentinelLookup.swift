@@ -8,9 +8,9 @@ internal import RedlockPlatform
 /// and the primary is the first server that at least half of them report.* A failover needs more than half of the
 /// Sentinels, so the Sentinels that missed it are too few to agree on the former primary.
 ///
-/// The URL may list only some of the Sentinels. So each Sentinel is also asked how many Sentinels it can reach. A
-/// Sentinel that reaches fewer than half is cut off. If all the Sentinels that agree on a server are cut off, that
-/// server is accepted only if all its replicas still follow it.
+/// The URL may list only some of the Sentinels, and those may all be cut off. A Sentinel counts as cut off if it
+/// reaches fewer than half of all Sentinels. If only cut-off Sentinels report a primary, all its replicas must still
+/// follow it.
 final class SentinelLookup: Lookup {
     private let address: NodeAddress
     private let name: String
@@ -74,7 +74,7 @@ final class SentinelLookup: Lookup {
         } else if named.count + failures.count == all {
             let reasons = failures.map(\.reason) + named.map { "one Sentinel reports \($0.primary.endpoint)" }
             let reason = "\(needed) of \(all) Sentinels must agree on the primary (\(reasons.joined(separator: "; ")))"
-            // Report access denied only if so many Sentinels deny access that too few are left to agree on the primary.
+            // Report `denied` only if so many Sentinels deny access that the rest are too few to agree on the primary.
             let isDenied = failures.count { $0.kind == .denied } > all - needed
             let kind = isDenied ? .denied : failures.first { $0.kind != .denied }?.kind ?? .notReady
             end(with: .failure(ConnectionFailure(reason, kind: kind)))
@@ -114,8 +114,8 @@ final class SentinelLookup: Lookup {
         {
             return primary
         }
-        // Treat an unknown primary as a temporary failure, because an operator may configure a new Sentinel after
-        // starting it.
+        // A null reply means that the Sentinel does not know this primary. Treat that as temporary, because an operator
+        // may start a Sentinel first and configure it afterwards.
         guard reply != .null else {
             let reason = "this Sentinel does not monitor a primary named '\(name.printable)'"
             throw ConnectionFailure("\(sentinel): \(reason)", kind: .notReady)

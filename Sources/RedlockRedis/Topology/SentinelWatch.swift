@@ -1,22 +1,20 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Polls the Sentinels to detect a failover that the old primary cannot notice, because the promoted replica was no
-/// longer connected to it.
+/// Polls the Sentinels every second to detect a failover that the old primary cannot notice.
 ///
-/// Sentinels remember a replica that is gone, and may promote it if it comes back. If a network partition cuts the
-/// client off together with the old primary, the client cannot see this failover on its open connection. So an extra
-/// rule applies while the Sentinels list replicas that do not follow the primary: *a probe (the periodic check of a
-/// connection) confirms the primary only if at least half of the Sentinels have reported this primary within the last
-/// 1.5 s.*
+/// For example, a replica goes down, but the Sentinels still list it. A network partition then cuts off the primary and
+/// this client. The replica comes back, and the Sentinels promote it. The old primary sees no change.
 ///
-/// The client therefore asks the Sentinels every second. It reuses open connections, so a quota on new connections does
-/// not matter.
+/// The rule: *while a listed replica is not replicating, the primary's own reply does not prove that it is still the
+/// primary. At least half of the Sentinels must also have named it within the last 1.5 s.*
+///
+/// Polling reuses open connections, so a quota on new connections does not affect it.
 final class SentinelWatch {
     private static let interval = Nanoseconds.seconds(1)
     private static let lifetime = Nanoseconds.milliseconds(1_500)
-    /// How long the client keeps polling the Sentinels after it last checked its connection to the primary. This keeps
-    /// the result fresh for the next check, even if lock requests are rare.
+    /// How long the client keeps polling the Sentinels after it last checked its connection to the primary. The next
+    /// check then has recent Sentinel replies, even if lock requests are rare.
     private static let idleTime = Nanoseconds.seconds(16)
 
     private let loop: EventLoop

@@ -48,8 +48,8 @@ internal import RedlockIO
     private var dialect = MySQLStatements.Dialect()
     /// The index of ``SQLStatement/serverInfo`` in the current transaction.
     private var serverInfoIndex: Int?
-    /// Whether the server had replicas at the last server info query. If so, a dummy write precedes the next such
-    /// query, so that the server notices a disconnected replica (see ``MySQLStatements/heartbeat``).
+    /// Whether the last `serverInfo` query found replicas. If so, the client sends a dummy write before it asks again.
+    /// The write makes the server notice a disconnected replica (``MySQLStatements/heartbeat``).
     private var hasReplicas = false
 
     var canListen: Bool { false }
@@ -127,8 +127,8 @@ extension MySQLConnection {
         guard case .idle = phase else { return }
         phase = .running
         serverInfoIndex = statements.firstIndex(of: .serverInfo)
-        // Clear `hasReplicas` until this transaction succeeds. If the heartbeat (a dummy write) fails, the next server
-        // info query then runs without it, and can report what is wrong with the server.
+        // Clear `hasReplicas` until this transaction succeeds. Otherwise a failing heartbeat (a dummy write) would
+        // abort every server info query, and the client would never learn what is wrong with the server.
         let needsHeartbeat = serverInfoIndex != nil && exchange(&hasReplicas, with: false)
         var texts = (needsHeartbeat ? [MySQLStatements.heartbeat] : []) + ["START TRANSACTION", MySQLStatements.server]
         var statementIndices: [Int?] = texts.map { _ in nil }

@@ -29,9 +29,10 @@ internal import RedlockPlatform
 
     deinit { unsafe libmariadb.mysql_close(pointer) }
 
-    /// Connects to the server. Blocks until the connection is open or has failed.
+    /// Connects to the server synchronously.
     ///
     /// - Parameter name: The connection name that the server shows.
+    /// - Parameter blocks: Whether later queries will be synchronous too. If so, the connection gets a read timeout.
     static func connect(to address: NodeAddress, name: String, blocks: Bool = false) throws(DialFailure) -> MySQLHandle
     {
         if let failure = libmariadbLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
@@ -42,7 +43,7 @@ internal import RedlockPlatform
         handle.setOptions(for: address, name: name, blocks: blocks)
         guard handle.open(host: host, port: port, as: address) else {
             guard !handle.lacksTLS else { throw noTLS }
-            // The library reports only that it could not connect, so check separately whether the port refuses
+            // libmariadb reports only that it could not connect, so check separately whether the port refuses
             // connections.
             let isRefused =
                 !handle.hasTimedOut && [2_002, 2_003].contains(handle.message.code)
@@ -54,8 +55,8 @@ internal import RedlockPlatform
         return handle
     }
 
-    /// Connects, and returns whether that succeeded. Blocks, but uses the library's non-blocking API in order to record
-    /// when the DNS lookup finishes (`resolvedAt`).
+    /// Connects synchronously, and returns true on success. Calls libmariadb one step at a time, so that
+    /// `resolvedAt` can record the end of the DNS lookup.
     private func open(host: String, port: UInt16, as address: NodeAddress) -> Bool {
         let texts: [String?] = [host, address.user, address.password, address.databaseName]
         return unsafe withCStrings(texts.map { $0 ?? "" }) { copies in
@@ -80,13 +81,13 @@ internal import RedlockPlatform
     private func hangUpUnlessTLSIsOffered() {
         var entry = pollfd(fd: unsafe libmariadb.mysql_get_socket(pointer), events: Int16(POLLIN), revents: 0)
         _ = unsafe poll(&entry, 1, Int32(SQLTable.timeoutSeconds) * 1_000)
-        // Do not read after a failed connect: reading would clear the socket error before the library can report it.
+        // Do not read after a failed connect: reading would clear the socket error before libmariadb can report it.
         guard entry.revents & Int16(POLLERR) == 0 else { return }
         var bytes = [UInt8](repeating: 0, count: 512)
         let count = unsafe recv(entry.fd, &bytes, bytes.count, Int32(MSG_PEEK | MSG_DONTWAIT))
         let offersTLS = Self.offersTLS(greeting: bytes.prefix(max(count, 0)))
         lacksTLS = offersTLS == false
-        // Also shut down the socket if the server sent an error instead of a greeting. The library can still read that
+        // Also shut down the socket if the server sent an error instead of a greeting. libmariadb can still read that
         // error after the shutdown.
         if offersTLS != true { shutdown(entry.fd, Int32(SHUT_RDWR)) }
     }
@@ -99,8 +100,8 @@ internal import RedlockPlatform
         return highByte.map { Int32($0) << 8 & CLIENT_SSL != 0 }
     }
 
-    /// Blocks until the socket is ready or the wait times out, and returns the event as `MYSQL_WAIT_*` flags. The
-    /// library waits for writability only during the TCP connect.
+    /// Blocks until the socket is ready or the wait times out, and returns the event as `MYSQL_WAIT_*` flags.
+    /// libmariadb asks for `MYSQL_WAIT_WRITE` only during the TCP connect.
     private func wait(for awaited: Int32) -> Int32 {
         let isConnecting = awaited & MYSQL_WAIT_WRITE != 0
         var entry = pollfd(
@@ -117,7 +118,7 @@ internal import RedlockPlatform
         unsafe redlock_mysql_set_program(libmariadb, pointer, name)
         _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_NONBLOCK, nil)
         _ = unsafe libmariadb.mysql_options(pointer, MYSQL_SET_CHARSET_NAME, "utf8mb4")
-        // Force TCP, because the library would treat the host name `localhost` as a Unix socket.
+        // Force TCP, because libmariadb would use a Unix socket for the host name `localhost`.
         set(MYSQL_OPT_PROTOCOL, MYSQL_PROTOCOL_TCP.rawValue)
         set(MYSQL_OPT_CONNECT_TIMEOUT, UInt32(SQLTable.timeoutSeconds))
         // Only blocking connections need a read timeout. Connections on the event loop have their own deadlines.

@@ -29,18 +29,19 @@ enum MySQLStatements {
 
     /// A query that identifies the server on which a transaction runs.
     ///
-    /// The query also makes sure that the table has its primary key. Without that key, two clients could each insert a
-    /// row for the same lock. `FORCE INDEX` fails if the key is missing, and after this query nobody can drop the key
+    /// The query also checks that the table has its primary index. Without that index, two clients could each insert a
+    /// row for the same lock. `FORCE INDEX` fails if the index is missing. After this query, nobody can drop the index
     /// until the commit.
     static let server =
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
-    /// A dummy write that lets the server notice a disconnected replica. The statement changes the unused expiry of the
-    /// table's version row (the row with the empty key), unless another client has just done so.
+    /// A dummy write that lets an idle server notice a failover quickly.
     ///
-    /// In a failover, the promoted replica disconnects from the old primary. The old primary notices this only after it
-    /// has tried to send the replica two writes. On an idle server without the dummy write, those two writes would be a
-    /// holder's next two renewals. By then it is too late for the holder to reclaim its lock on the new primary.
+    /// In a failover, the promoted replica disconnects. The old primary notices only after it has tried to replicate
+    /// two more writes. Without the heartbeat, that could take two renewals, and the holder would restore its key on
+    /// the new primary too late.
+    ///
+    /// The statement changes an unused column in the row with the empty key, at most once every 400 ms.
     static let heartbeat = """
         UPDATE redlock SET expires = UTC_TIMESTAMP(6) - INTERVAL 1 DAY WHERE resource = ''
         AND NOT TIMESTAMPDIFF(MICROSECOND, expires, UTC_TIMESTAMP(6) - INTERVAL 1 DAY) BETWEEN 0 AND 400000
@@ -96,8 +97,8 @@ enum MySQLStatements {
         case .shorten(let key, let ownerID, let milliseconds):
             ["UPDATE redlock SET expires = \(end(milliseconds)) WHERE \(own(key, ownerID: ownerID))"]
         case .raise(let key, let ownerID, let token):
-            // A subquery cannot read the table that is being updated, so read the low-water mark through a derived
-            // table.
+            // If the key has no fencing counter, use the low-water mark (in the row with the empty key). Read that row
+            // through a derived table, because a subquery cannot read the table that is being updated.
             [
                 """
                 UPDATE redlock SET number = \(token) WHERE \(own(key, ownerID: ownerID)) AND IF(number > 0, number, COALESCE(
@@ -115,7 +116,7 @@ enum MySQLStatements {
         case .clear(let key, let ownerID):
             ["\(freeing) WHERE resource = \(literal(key)) AND token = '\(ownerID)'"]
         case .free(let key, let ownerID):
-            // Free the row with an UPDATE, because a DELETE would deadlock with clients that insert the same key.
+            // Release the lock with an UPDATE, because a DELETE would deadlock with clients that insert the same key.
             ["\(freeing) WHERE \(own(key, ownerID: ownerID))"]
         case .write(let key, let value, let milliseconds):
             [
@@ -175,8 +176,8 @@ enum MySQLStatements {
     private static let freeing = "UPDATE redlock SET token = '', expires = '1970-01-01'"
     private static let insert = "INSERT INTO redlock (resource, token, expires, holder)"
 
-    /// The clause that overwrites an existing row, unless another owner ID holds the key. `token` must be assigned
-    /// first, because the other two assignments test its new value.
+    /// The clause that overwrites an existing row, unless another owner ID holds the key. The column `token` (the owner
+    /// ID) must be assigned first, because the other two assignments test its new value.
     private static let update = """
         ON DUPLICATE KEY UPDATE token = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(token), redlock.token),
         expires = IF(redlock.token = VALUES(token), VALUES(expires), redlock.expires),
@@ -231,11 +232,10 @@ enum MySQLStatements {
     /// Returns the server info query. For its columns, see ``Handshake/init(serverInfo:lookupTime:)``. Notes on the
     /// columns:
     ///
-    /// - The process identity includes the start time, `UNIX_TIMESTAMP() - uptime`. The uptime is counted in whole
-    ///   seconds from a fixed start time, so the difference is constant until a restart.
+    /// - The process identity includes the start time, `UNIX_TIMESTAMP() - uptime`. Both values count whole seconds, so
+    ///   the difference is constant until a restart.
     /// - The server identity includes `server_id`, which always differs between a replica and its primary.
-    /// - A server is reported as a replica only if `read_only` is on. Replication alone is not enough, because a valid
-    ///   node may replicate other databases.
+    /// - Only `read_only` marks a server as a replica, because a valid node may replicate other databases.
     /// - On MySQL with the binary log on, a replica count of zero is reported as unknown, because only users with the
     ///   PROCESS privilege can see replicas.
     private static func serverInfo(_ dialect: Dialect) -> [String] {
@@ -280,7 +280,7 @@ enum MySQLStatements {
         """
     }
 
-    /// Limits a statement to half of the clean-up's timeout. MySQL, unlike MariaDB, can limit only a SELECT.
+    /// Limits a statement to half of the clean-up's timeout. MariaDB can limit any statement, but MySQL only a SELECT.
     private static func limited(_ text: String, dialect: Dialect) -> String {
         let milliseconds = Cleaning.longestMilliseconds / 2
         if dialect.isMariaDB { return "SET STATEMENT max_statement_time = \(Double(milliseconds) / 1_000) FOR \(text)" }

@@ -1,14 +1,13 @@
 internal import RedlockCore
 
-/// The LISTEN/NOTIFY channel that announces releases of a key, and the advisory locks that show whether the channel has
-/// subscribers.
+/// The LISTEN/NOTIFY channel that announces the releases of one key.
 ///
 /// NOTIFY serializes commits across the whole server, so a release notifies only if there is a subscriber. Each
 /// subscriber holds a shared advisory lock on the channel's number. A releasing client detects subscribers by trying to
 /// acquire that lock exclusively. That is cheap, whereas reading `pg_locks` copies every lock of the server.
 package struct PostgreSQLChannel {
     /// The advisory lock that means "any channel may have a subscriber". While it is held, every release sends a
-    /// NOTIFY. A connection uses this lock for its subscriptions beyond the limit ``PostgreSQLSubscriptions/counted``.
+    /// NOTIFY. A connection takes this lock when it has too many subscriptions to give each its own lock.
     static let anyChannel = Int64(bitPattern: "redlock: any channel".utf8.digest)
 
     package let number: Int64

@@ -31,7 +31,7 @@ internal import RedlockIO
     private var expected: ArraySlice<Bool> = []
     private var isRunning = false
     private var results: [SQLResult] = []
-    /// The server's identity, as returned by the last query of the ``preamble``. Set only behind a pooler.
+    /// The server's identity, from the last query of the ``preamble``; nil unless a pooler is in use.
     private var server: SQLResult?
     private var preambleLeft = 0
     private var failure: SQLFailure?

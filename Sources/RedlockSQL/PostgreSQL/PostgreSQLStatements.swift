@@ -166,8 +166,8 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// A SQL expression for the row's fencing counter. A row without a counter uses the table's low-water mark, which
-    /// stands in for all deleted counters.
+    /// A SQL expression for the row's fencing counter. If the row has none, the value is the table's low-water mark,
+    /// the substitute for deleted counters.
     private var highest: String {
         """
         CASE WHEN number > 0 THEN number
@@ -175,11 +175,13 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// A SQL expression that caps a key's reported remaining time: 5 ms if another transaction is changing the row, and
-    /// otherwise null (no cap). The cap makes a waiter retry soon. That is needed because the change may be a release,
-    /// and the waiter may have subscribed too late to be notified.
+    /// A SQL expression for the cap on a key's reported remaining time. The value is 5 ms while another transaction is
+    /// changing the row, and null (no cap) otherwise.
     ///
-    /// How the test works:
+    /// The change may be a release, and a waiter may have subscribed too late to be notified. The cap makes that waiter
+    /// retry soon.
+    ///
+    /// The expression tests for a change as follows:
     ///
     /// - `xmax` holds the low 32 bits of the other transaction's ID.
     /// - If `xmax` equals `xmin`, only the row's own writer has locked the row, so no change is pending.
@@ -207,10 +209,9 @@ struct PostgreSQLStatements {
     /// Applies the settings that the statements rely on, overriding the user's defaults. If `$1` is true, the settings
     /// last for one transaction.
     ///
-    /// - `lock_timeout` is only 100 ms (the usual node timeout), because a wait for a row delays all commands of this
-    ///   client.
-    /// - `synchronous_commit` is never off, so every commit waits for the disk. Otherwise a crash could lose the locks
-    ///   of those database users who have turned it off, and other clients could not detect that.
+    /// - `lock_timeout` is only 100 ms, because a wait for a row delays all commands of this client.
+    /// - `synchronous_commit` is raised from `off` to `local`, so that every commit waits for the disk. With `off`, a
+    ///   crash could lose this client's locks, and other clients could not detect the loss.
     static let settings = """
         SELECT set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), $1::bool),
         set_config('default_transaction_isolation', 'read committed', $1), set_config('lock_timeout', '100ms', $1),
@@ -258,8 +259,8 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// A cheaper server info query with the same columns, used to check that the address still leads to the same
-    /// primary. The query does not read the table, so it needs no check for untrusted code (``PostgreSQLTrust``).
+    /// A query that checks whether the address still leads to the same primary. It has the columns of
+    /// ``serverInfoText``, but does not read the table. So it needs no check for untrusted code (``PostgreSQLTrust``).
     var identity: String {
         """
         SELECT CASE WHEN NOT pg_is_in_recovery() AND current_setting('transaction_read_only')::bool THEN '\(Self.readOnly)' END,

@@ -19,8 +19,8 @@ enum PostgreSQLTrust {
         the table, transfer it to the database's owner with ALTER TABLE redlock OWNER TO
         """
 
-    /// Returns a query that aborts the transaction with a division by zero if a trust rule is violated. The conditions
-    /// below can refer to the table (as `own`), its schema and the database.
+    /// Returns a query that checks the trust rules. On a violation, the query divides by zero to abort the transaction.
+    /// The interpolated conditions refer to the table as `own`.
     static func check(of table: String) -> String {
         """
         SELECT 1 / (count(*) = 0)::int
@@ -30,9 +30,10 @@ enum PostgreSQLTrust {
         """
     }
 
-    /// A SQL expression for the schema's owner, which must be a trusted role. The schema `public` is exempt, because it
-    /// is created together with the database. For that schema, the expression returns the table's owner, who is checked
-    /// anyway.
+    /// A SQL expression for the schema's owner, who must be trusted.
+    ///
+    /// The schema `public` needs no check, because it is created together with the database. For `public`, the
+    /// expression substitutes the table's owner.
     private static let schemaOwner = "CASE WHEN nspname = 'public' THEN relowner ELSE nspowner END"
 
     private static let hasUntrustedOwner = """

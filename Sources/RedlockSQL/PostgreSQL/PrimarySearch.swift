@@ -11,13 +11,14 @@ internal import RedlockPlatform
 /// never accept a lower timeline than this process has used.* If the timelines do not show which writable host is the
 /// newest, the search fails.
 enum PrimarySearch {
-    /// The time to wait for the other hosts after the first writable host has replied. An unresponsive standby adds
-    /// this delay to each dial.
+    /// The time to wait for a newer primary to reply, once one writable host has replied. An unresponsive standby adds
+    /// this delay to each connection attempt.
     private static let timeout = Nanoseconds.milliseconds(500)
     /// The interval between retries of a host that failed or was read-only. The host may be promoted while the search
     /// is still waiting for another, unresponsive host.
     private static let retryInterval = Nanoseconds.seconds(2)
-    /// The highest timeline that this process has seen, for each node and cluster.
+    /// The highest timeline that this process has seen, for each node and cluster. A timeline is a number that
+    /// PostgreSQL increases on each promotion.
     private static let highestTimelines = Locked<[String: Int64]>([:])
 
     private struct Candidate {

@@ -1,9 +1,7 @@
 // Detects nodes whose addresses lead to the same server. Only the node that connected first casts the server's vote;
 // the others are *aliases*.
 //
-// An alias is not asked to vote, because one server would then have several votes, and one crash would lose them all.
-// The server would confirm each extension, repair and release twice. If the alias uses another database on that server,
-// the server would also grant each acquire twice.
+// An alias is not asked to vote. Otherwise one server could vote twice, and one crash would erase two votes.
 //
 // If the first node disconnects from the server, an alias takes over the vote only after the recovery time. By then, no
 // round or lease still depends on a grant that came through the first node.
@@ -46,12 +44,12 @@ extension [Node] {
 /// have one vote between them.* A former server is remembered for the recovery time (36 s by default), because its
 /// grants may still be part of a quorum.
 ///
-/// For example, node 1 leads to server A until 10 s, and node 2 leads to A from 20 s. The two nodes count as aliases
-/// until 46 s.
+/// For example, node 1 disconnects from server A at 12:00:00, and node 2 connects to A at 12:00:10. The two nodes share
+/// one vote until 12:00:36.
 struct ServerNames: Sendable {
     private struct Server: Sendable {
         var name: String
-        /// When this entry expires; the distant future while the server is connected.
+        /// The expiry of this entry. It is `distantFuture` while the node is connected to the server.
         var until: Instant
     }
 
@@ -84,8 +82,9 @@ struct ServerNames: Sendable {
 
 /// Marks a node that has no vote, because it leads to the same server as another node.
 struct Alias: Hashable, Sendable {
-    /// The index of the other node, which keeps its vote.
+    /// The index of the node that casts the server's vote.
     var first: Int
-    /// When to check again whether the nodes share a server; the distant future while both are connected to it.
+    /// The time of the next check that the two nodes still share a server. It is `distantFuture` while both nodes are
+    /// connected to that server.
     var until: Instant
 }

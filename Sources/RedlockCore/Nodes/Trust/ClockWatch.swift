@@ -5,31 +5,29 @@
 ///
 /// 1. *After any jump, holders renew at once, and the node's votes on renewals still count.* A renewal that finds the
 ///    key proves that no other client has had the lock. It also sets the expiry by the corrected clock.
-/// 2. *After a jump of more than 3 s between two readings, the client also quarantines the node for its own attempts.*
+/// 2. *After a jump of more than 3 s between two readings, this client also quarantines the node.*
 ///
-/// For example, after a jump of 0.5 s the holder renews within a second, and no request notices. After a jump of 40 s
-/// the node's keys are gone. The holder learns that within a second, and the clients that saw the jump start a
-/// quarantine.
+/// For example, a jump of 0.5 s only causes an early renewal. A jump of 40 s expires the node's keys. The holder learns
+/// that within a second, and each client that saw the jump starts a quarantine.
 ///
-/// The jump is not stored in the data-loss marker, because the client's own clock may be the wrong one. So a new
-/// process knows nothing of the quarantine, and may take the lock. A holder therefore does not reclaim its key after a
-/// jump: another client may already have had the lock.
+/// The client does not record the jump on the node (in the data-loss marker), because the client's own clock may be the
+/// wrong one. A new process therefore knows nothing of the quarantine, and may take the lock. That is why a holder must
+/// not reclaim a missing key after a jump (Reclaim.swift).
 struct ClockWatch: Sendable {
     /// The shortest time between two samples.
     static let interval = Nanoseconds.seconds(1)
 
-    /// The baseline for detecting a clock jump: the smallest lead of the node's clock over ours since the last jump
-    /// (see ``lead(of:at:policy:)``). Network delay makes each sample a range, and the upper bound is stored.
+    /// The smallest amount by which the node's clock has been ahead of ours since the last jump, in nanoseconds. The
+    /// value is an upper bound, to allow for network delay. See ``lead(of:at:policy:)``.
     ///
-    /// New samples are compared with this baseline, not with the previous sample, so that many small jumps add up and
-    /// are detected.
+    /// Each sample is compared with this baseline, so that many small jumps add up and are detected.
     private var lowestLead: Int64?
-    /// When the next sample may be sent.
+    /// The earliest time at which the node's clock may be sampled again.
     private(set) var due = Instant.distantPast
     /// The estimated offset of the node's clock from ours (node minus client); nil before the first reply. Used only to
     /// order the wait queues.
     private(set) var offset: Nanoseconds?
-    /// When the node last replied to a request for its time, even with an error.
+    /// The time of the node's last reply to a clock query. An error reply counts too.
     var answeredAt = Instant.distantPast
 
     mutating func recordSampleSent(at now: Instant) { due = now + Self.interval }
@@ -62,8 +60,8 @@ struct ClockWatch: Sendable {
         return gain
     }
 
-    /// The node's clock minus ours, minus all drift allowed up to `instant`. If this value increases, the node's clock
-    /// has jumped or runs faster than allowed.
+    /// Returns how far the node's clock is ahead of ours, in nanoseconds, after subtracting the allowed drift. If this
+    /// value increases, the node's clock has jumped or runs faster than allowed.
     private static func lead(of wall: Nanoseconds, at instant: Instant, policy: Policy) -> Int64 {
         let (millions, rest) = instant.nanoseconds.quotientAndRemainder(dividingBy: 1_000_000)
         let rate = Rules.clockGain(partsPerMillion: policy.driftPartsPerMillion)
@@ -72,9 +70,8 @@ struct ClockWatch: Sendable {
 }
 
 extension Rules {
-    /// The rate at which a node's clock may run ahead of ours, in parts per million, rounded up. This rate is slightly
-    /// above the drift setting. For example, with 1% drift a lease is valid for 99% of the TTL, so the node's clock may
-    /// run 100/99 times as fast as ours.
+    /// Returns how much faster than ours a node's clock may run, in parts per million, rounded up. For example, with 1%
+    /// drift a lease is valid for 99% of the TTL, so the node's clock may run 100/99 times as fast as ours.
     package static func clockGain(partsPerMillion: Int64) -> Int64 {
         (partsPerMillion * 1_000_000 + 999_999 - partsPerMillion) / (1_000_000 - partsPerMillion)
     }

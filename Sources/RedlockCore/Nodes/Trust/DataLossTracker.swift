@@ -1,7 +1,7 @@
 /// Tracks whether a node may have lost locks, and when that was noticed.
 ///
-/// A server that restarts, or a replica that is promoted, may lack locks that their holders still rely on. There are
-/// three rules:
+/// After a restart or a failover, a node may lack locks that are still held. Two periods then begin: the *quarantine*,
+/// and the *recovery*, which normally lasts longer. There are three rules:
 ///
 /// 1. *A node that may have lost locks grants nothing during the quarantine, and holders reclaim their keys meanwhile*
 ///    (Reclaim.swift). NFS recovers its locks this way (RFC 7530, section 9.6.2).
@@ -14,7 +14,7 @@
 /// 13 s, the node grants requests, subject to rule 2. By 46 s, every lost lock with a TTL of 30 s has expired, and the
 /// node votes like any other.
 ///
-/// A second holder remains possible in two cases. A quarantine that covers the TTL rules out both.
+/// Unless the quarantine covers the TTL, a second client can still acquire a held lock in two cases:
 ///
 /// - When the quarantine ends, the holder's key is missing on every node that answers.
 /// - When the recovery ends, the holder's key is missing on a quorum.
@@ -23,8 +23,7 @@
 /// ``DataLossMarker``. The server's uptime cannot be used instead: a server may run for a long time before clients
 /// reach it, or before it accepts the writes of a reclaim.
 ///
-/// If the node loses data again during the recovery, the worse of the two causes applies. This requires that the first
-/// cause is still known, either to this client or from the marker.
+/// If the node loses data again during the recovery, the tracker keeps the worst cause that it knows of.
 struct DataLossTracker: Sendable {
     /// The cause of a data loss, and when it was noticed on this client's clock.
     struct DataLoss: Hashable, Sendable {
@@ -43,20 +42,20 @@ struct DataLossTracker: Sendable {
 
     /// The server info from the last handshake or probe; nil before the first handshake.
     @Boxed private(set) var seen: ServerInfo?
-    /// When this client last noticed that the node's server or data set had been replaced.
+    /// The last time at which this client found the node's server or data replaced.
     private(set) var changeSeenAt = Instant.distantPast
-    /// The node's last data loss, from which this client measures its own quarantine. It is set even if the marker
-    /// could not be stored. The time is the latest possible estimate, so that the quarantine never ends too early.
+    /// The node's last data loss, from which this client measures the quarantine. Its `noticedAt` errs on the late
+    /// side, so that the quarantine never ends too early. Set even if the marker could not be stored.
     private(set) var loss = DataLoss()
-    /// The node's last data loss as other clients see it. A holder must restore its key before their quarantine ends,
-    /// so the time is the earliest possible estimate.
+    /// The node's last data loss, from which other clients measure the quarantine. A holder must restore its key before
+    /// that quarantine ends, so `noticedAt` errs on the early side.
     private(set) var sharedLoss = DataLoss()
-    /// The ID of the last marker that this client tried to store; nil once the node has a valid marker.
+    /// The ID of the last ``DataLossMarker`` that this client tried to store; nil once the node has a valid marker.
     var proposedID: UInt64?
-    /// Whether this client's user lacks permission to store the marker. The user may still be allowed to write locks.
+    /// Whether the node denies this client permission to store a ``DataLossMarker``. Locking may still be allowed.
     var isMarkerDenied = false
-    /// The error with which the node rejected this client's marker. The node's grants are ignored until a probe finds a
-    /// valid marker.
+    /// The error with which the node rejected this client's ``DataLossMarker``. The client ignores the node's grants
+    /// until the node reports a valid marker.
     var writeError: String?
 
     func recoveryEnd(for workload: Workload, policy: Policy) -> Instant {
@@ -89,10 +88,10 @@ struct DataLossTracker: Sendable {
         (info.incarnation != nil && seen?.incarnation != nil) || (info.clock != nil && seen?.ownMarker != nil)
     }
 
-    /// Processes the server info from a handshake or a probe. If the node has no valid marker, returns the marker to
-    /// store; the caller sets its ID.
+    /// Checks the server info for signs of a data loss.
     ///
-    /// - Parameter lastContact: When this client last reached the previously known server.
+    /// - Parameter lastContact: The time at which this client last reached the previously known server.
+    /// - Returns: The ``DataLossMarker`` to store if the node has no valid one. The caller must set the marker's ID.
     mutating func observe(
         _ info: ServerInfo, isHandshake: Bool, askedAt: Instant, lastContact: Instant, at context: borrowing Context
     ) -> DataLossMarker? {
@@ -105,8 +104,8 @@ struct DataLossTracker: Sendable {
             let cause = info.causeOfLoss(wasKnown: before != nil, policy: context.policy)
             let wasOverwritten = info.marker != nil && info.marker != before?.marker
             let isNewLoss = isNew || wasOverwritten
-            // Restart the quarantine if this client tried to write a marker, and the marker is missing. The node has
-            // either rejected the write or been flushed again, so the keys that holders reclaimed may be missing too.
+            // Restart the quarantine if this client's data-loss marker is missing. The node has either rejected the
+            // marker or been flushed again, so the keys that holders reclaimed may be missing too.
             let isProposalMissing = proposedID != nil && !isMarkerDenied
             if isNewLoss || isProposalMissing {
                 noticeLoss(isNewLoss ? cause : loss.cause, askedAt: askedAt, at: context)
@@ -119,13 +118,12 @@ struct DataLossTracker: Sendable {
         sharedLoss = DataLoss(cause: marker.cause, noticedAt: askedAt - age)
         let noticedAt = context.now - age
         if isNew, before != nil {
-            // The server or its data has changed, so start a quarantine, normally from the time in the marker. But a
-            // marker from before our last contact with the previous server describes an earlier data loss. In that
-            // case, start the quarantine now.
+            // The server or its data has changed, so start a quarantine. The data-loss marker normally gives the start
+            // time. But a marker older than `lastContact` describes an earlier loss, so the quarantine then starts now.
             let start = noticedAt < lastContact ? context.now : noticedAt
             loss = loss.followed(by: max(marker.cause, .lostData), at: start, policy: context.policy)
         } else if before?.ownMarker == nil, marker.id != proposedID, marker.cause != .declaredEmpty {
-            // Another client stored its marker first, possibly while this client was writing one. Merge the two losses:
+            // Another client stored its data-loss marker first. Merge that marker with this client's own observation:
             // use the worse cause and the later time.
             loss = DataLoss(cause: max(marker.cause, loss.cause), noticedAt: max(noticedAt, loss.noticedAt))
         }

@@ -16,7 +16,7 @@ struct NodeTrust: Sendable {
     var alias: Alias?
     /// The last jump of the node's clock that started a quarantine.
     private var clockJump = (gain: Nanoseconds.zero, seenAt: Instant.distantPast)
-    /// When the quarantine for requests ends; nil once the end has been reported to observers.
+    /// The end time of the quarantine for ``Workload/request``. Nil once the end has been reported to observers.
     private var quarantineEnd: Instant?
     private var warnings: Set<Warning> = []
     private var earlyExpiryReportedAt = Instant.distantPast
@@ -28,14 +28,14 @@ struct NodeTrust: Sendable {
 
     func needsPrimaryCheck(_ policy: Policy) -> Bool { policy.needingPrimaryCheck.contains(node) }
 
-    /// Whether the last primary check is recent enough to count this node's vote in a round that began at `instant`.
+    /// Whether the last ``PrimaryCheck`` is recent enough to count this node's vote in a round that began at `instant`.
     func isConfirmed(at instant: Instant, policy: Policy) -> Bool {
         primaryCheck.covers(instant, on: node, policy: policy) || !needsPrimaryCheck(policy)
     }
 
     var aliasEnd: Instant { alias?.until ?? .distantFuture }
 
-    /// When the node's quarantine ends or its ``Alias`` status must be checked again, whichever comes first.
+    /// The next time at which the node's quarantine ends or its ``Alias`` status must be checked again.
     var deadline: Instant { min(aliasEnd, quarantineEnd ?? .distantFuture) }
 
     /// Returns true once for each quarantine, at the first call after the quarantine has ended.
@@ -71,9 +71,9 @@ struct NodeTrust: Sendable {
     /// Returns why a grant of this command would be ignored: the node is in quarantine, or is the same server as
     /// another node. Returns nil if a grant would count. Only then is the command worth sending.
     ///
-    /// Background repairs are also refused during the quarantine after a data loss, because the lost data may include
-    /// another client's grant of the same lock. The next renewal would find the repaired key, and wrongly count it as a
-    /// valid vote.
+    /// During a data-loss quarantine, we must not restore our missing key in the background either. The node may have
+    /// granted the lock to another client before losing its data. Our restored key would hide that grant from our next
+    /// renewal.
     func reasonNotToCount(_ content: PendingCommand.Content, sentAt: Instant, at context: borrowing Context) -> Vote
         .Failure?
     {
@@ -97,8 +97,8 @@ struct NodeTrust: Sendable {
         // If this node is an alias (a second address of another node's server), ignore its vote on a release. Otherwise
         // that server would vote twice.
         if case .verb(.release) = operation { return alias.map { .failed(.sameServer(as: $0.first)) } ?? vote }
-        // Ignore the node's grants if it has rejected the write of the data-loss marker, even if the quarantine seems
-        // to be over. The quarantine restarts when the next probe finds the marker still missing.
+        // Ignore the grant if the node failed to store the `DataLossMarker`, even if the quarantine seems to be over. A
+        // missing marker looks like a data loss, so the next probe will restart the quarantine.
         if let error = lossTracker.writeError, content.command.isAcquire, vote.isOurs {
             return .failed(.errorReply(error))
         }
@@ -110,8 +110,8 @@ struct NodeTrust: Sendable {
         return .failed(failure)
     }
 
-    /// Processes the server info from a handshake or a probe, and reports changes to observers. Returns the command
-    /// that stores the data-loss marker, if the node needs one.
+    /// Processes the server info from a handshake or a probe, and reports changes to observers. If the node needs a new
+    /// ``DataLossMarker``, returns the command that stores it.
     mutating func observe(_ info: ServerInfo, isHandshake: Bool, askedAt: Instant, into batch: inout Batch) -> Command?
     {
         let before = lossTracker
@@ -137,9 +137,8 @@ struct NodeTrust: Sendable {
     }
 
     private mutating func beginQuarantine(after before: DataLossTracker, into batch: inout Batch) {
-        // Discard the clock samples if the server has changed, because the new server has a different clock. If that
-        // clock is ahead, keys may expire early, but the node grants no new locks during the quarantine that starts
-        // here.
+        // A new server has its own clock, so discard the old server's clock samples. Keys may expire early if the new
+        // clock is ahead. The quarantine that starts here covers that risk.
         if lossTracker.seen?.incarnation != before.seen?.incarnation { clock = ClockWatch() }
         let isWorse = lossTracker.loss.cause > before.loss.cause
         let isNew = quarantineEnd == nil || lossTracker.changeSeenAt != before.changeSeenAt || isWorse
@@ -152,8 +151,7 @@ struct NodeTrust: Sendable {
         quarantineEnd = quarantine.until
     }
 
-    /// Handles the reply to a clock sample. Returns how far the node's clock has jumped ahead; nil if there was no
-    /// jump.
+    /// Handles a reading of the node's clock. Returns how far that clock has jumped ahead; nil if it has not.
     mutating func compareClock(_ answer: Answer, sentAt: Instant, into batch: inout Batch) -> Nanoseconds? {
         // Warn about an unreadable clock only if the error is permanent (denied or invalid). Other errors may be
         // temporary: a failing server can briefly reject every command.
@@ -173,15 +171,15 @@ struct NodeTrust: Sendable {
         return gain
     }
 
-    /// Reports that keys may expire early. The reports are rate-limited, because one cause can produce many of them: a
-    /// gradual clock correction shows up in every sample, and an eviction removes many keys.
+    /// Reports that keys may expire early. The reports are rate-limited, because one eviction or gradual clock
+    /// correction can trigger many.
     mutating func reportEarlyExpiry(_ report: Report, into batch: inout Batch) {
         guard earlyExpiryReportedAt + Limits.warningInterval <= batch.now else { return }
         earlyExpiryReportedAt = batch.now
         batch.report(report)
     }
 
-    /// Records that the node rejected this client's write of the data-loss marker, and warns observers.
+    /// Records that the node refused to store the ``DataLossMarker``, and warns observers.
     mutating func recordWriteError(_ text: String, isDenied: Bool, into batch: inout Batch) {
         lossTracker.isMarkerDenied = isDenied
         lossTracker.writeError = isDenied ? nil : text

@@ -1,28 +1,32 @@
 /// Checks that the connected server is still the node's primary.
 ///
 /// After a failover, the old primary may keep answering its old connections, while new clients lock on the new primary.
-/// The rule: *a vote counts only if the server was confirmed as the primary shortly before the round began. When an
-/// attempt is decided, the time since the latest confirmation must also be shorter than the quarantine.*
+/// The rule: *a vote counts only if the server was confirmed as the primary shortly before the round began. An
+/// attempt must also be decided within the shortest quarantine after the latest confirmation.*
 ///
 /// There are two ways to confirm the primary:
 ///
 /// - A dial (a new connection) reaches the same server.
 /// - A probe on the open connection shows no sign of a failover (``ReplicaWatch``). Such a probe is called *evidence*.
 ///
-/// While there is evidence, a failed dial does not block votes, and the client dials only rarely. Those dials detect
-/// what a probe cannot see: the address has moved to a server that was never a listed replica.
+/// While there is evidence, the client dials only rarely, and a failed dial does not block votes. Some dials are still
+/// needed, because a probe cannot detect that the node's address now leads to an unrelated server.
 ///
-/// For example, the server is last confirmed at 0 s, and its listed replica is promoted at 0.1 s. Rounds that begin
-/// after 2.5 s no longer count the old primary's votes, and the new primary is quarantined until 3.1 s at least. An
-/// attempt that begins at 2 s and waits for a slow answer cannot count the old primary after 3 s.
+/// An example with the default settings:
+///
+/// - 0 s: The server is confirmed as the primary for the last time.
+/// - 0.1 s: Its replica is promoted.
+/// - 2.5 s: New rounds stop counting the old primary's votes.
+/// - 3 s: Attempts that are still undecided stop counting those votes too.
+/// - 3.1 s or later: The new primary's quarantine ends.
 struct PrimaryCheck: Sendable {
-    /// `reachedAt` is the start of the last dial that reached the server. `triedAt` is the start of the last dial that
-    /// succeeded, failed or timed out.
+    /// The start time of the last connection attempt that reached the server.
     private(set) var reachedAt = Instant.distantPast
+    /// The start time of the last connection attempt that succeeded, failed or timed out.
     private var triedAt = Instant.distantPast
-    /// When the last probe was sent, if its reply showed no sign of a failover; otherwise nil.
+    /// The send time of the last request for the server's info, if the reply confirmed the primary; otherwise nil.
     private var evidenceAt: Instant?
-    /// The latest instant at which the server is known to have been the primary, from a dial or a probe.
+    /// The latest instant at which the server is known to have been the primary.
     private(set) var confirmedAt = Instant.distantPast
     private(set) var replicas = ReplicaWatch()
 
@@ -32,32 +36,31 @@ struct PrimaryCheck: Sendable {
     func covers(_ instant: Instant, on node: Int, policy: Policy) -> Bool {
         if instant <= reachedAt + policy.primaryCheckLifetime { return true }
         guard let evidenceAt, instant <= evidenceAt + policy.primaryCheckLifetime else { return false }
-        // A recent probe is not enough by itself: the client must also have dialed the node's address recently. If it
-        // has not, for example after an idle period, the vote must wait for the result of a new dial.
+        // A recent probe is not enough: the client must also have tried a new connection recently. Otherwise, for
+        // example after an idle period, the vote must wait for a new connection attempt.
         return instant <= triedAt + Limits.dialIntervalWithEvidence + policy.dialTimeout(of: node)
     }
 
-    /// When to open a new connection for the next primary check.
+    /// Returns the time at which to open a new connection, to check that the server is still the primary.
     ///
-    /// While probes confirm the primary, new connections are rare. Otherwise the interval is half of
-    /// ``QuarantineTimes/reaction``. After a failover, a holder has the other half to reconnect and reclaim its key.
+    /// The basic interval is half of ``QuarantineTimes/reaction``, which leaves a holder the other half to restore its
+    /// key after a failover. A longer interval applies while replies on the open connection confirm the primary.
     ///
-    /// - Parameter overdueAt: When an unanswered command suggests that the server hangs. From then on, the short
-    ///   interval applies: a hung server answers no probes, and may be replaced without a connection reset. `overdueAt`
-    ///   does not depend on the node timeout, so that a long timeout cannot delay a reclaim.
+    /// - Parameter overdueAt: The time from which a silent server is assumed to hang, so the basic interval applies. It
+    ///   must not depend on the node timeout, or a long timeout could make a holder restore its key too late.
     func due(overdueAt: Instant, policy: Policy) -> Instant {
         let withoutEvidence = max(reachedAt + policy.times.reaction / 2, triedAt + policy.dialSpacing)
         guard hasEvidence else { return withoutEvidence }
         return min(triedAt + Limits.dialIntervalWithEvidence, max(overdueAt, withoutEvidence))
     }
 
-    /// When to open the next connection, in order to confirm the primary at or after `instant`. Returns the distant
-    /// future if a connection has already confirmed it since then.
+    /// Returns the time, `instant` or later, at which to confirm the primary with a new connection. Returns the distant
+    /// future if a new connection has confirmed the primary since `instant`.
     func due(from instant: Instant, policy: Policy) -> Instant {
         reachedAt < instant ? max(instant, triedAt + policy.dialSpacing) : .distantFuture
     }
 
-    /// Records that the dial that began at `start` has failed or timed out.
+    /// Records that a connection attempt has failed or timed out. The attempt began at `start`.
     mutating func recordDial(at start: Instant) { triedAt = max(triedAt, start) }
 
     /// Records that the node's address still led to the connected server at `instant`, which confirms that server as
@@ -68,19 +71,18 @@ struct PrimaryCheck: Sendable {
         confirmedAt = max(confirmedAt, instant)
     }
 
-    /// Handles a change of the server process. Normally resets the expected number of replicas. The number is kept if
-    /// the new process started after the last successful check.
+    /// Handles a new server process. Forgets the expected number of replicas, unless the process may be the old primary
+    /// after a restart.
     ///
-    /// A process that started so recently may be the old primary after a restart, whose replica has been promoted in
-    /// the meantime. The client must still expect that replica, so that its absence is seen as a possible failover.
+    /// A replica may have been promoted during that restart. The missing replica then reveals the failover.
     mutating func observeNewServer(uptime: Nanoseconds?, at now: Instant) {
         // Add 1 s, because the uptime is accurate only to a second.
         if let uptime, confirmedAt < now - uptime + .seconds(1) { return }
         replicas = ReplicaWatch()
     }
 
-    /// Checks the replicas in a handshake or a probe, and confirms the primary if there is no sign of a failover. A
-    /// server that hides its replicas is treated as having none.
+    /// Confirms the server as the primary if `info` shows no sign of a failover. A server that hides its replicas is
+    /// treated as having none.
     mutating func observe(_ info: ServerInfo, askedAt: Instant) {
         let isSuspect = replicas.observe(info.replicas ?? .init(following: 0), askedAt: askedAt, reachedAt: reachedAt)
         guard !isSuspect, !info.mayBeReplaced else { return dropEvidence() }

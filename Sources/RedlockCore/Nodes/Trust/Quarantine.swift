@@ -3,10 +3,10 @@ package struct Quarantine: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
         /// A client noticed at ``Quarantine/since`` that the node may have lost data.
         case dataLoss(DataLossMarker.Cause)
-        /// The node is recovering from a data loss. Its quarantine has ended, but a job can use its grant only if all
-        /// other nodes grant too.
+        /// The node grants locks again after a data loss, but leases that it lost may still be valid. So a job can use
+        /// this node's grant only if all other nodes grant too.
         case recovering
-        /// The node's wall clock jumped ahead of ours by this much, so keys expired early. The jump was noticed at
+        /// The node's wall clock jumped forward by this much, so keys expired early. The client noticed the jump at
         /// ``Quarantine/since``.
         case clockJumped(by: Nanoseconds)
     }

@@ -4,19 +4,19 @@ package struct Workload: Hashable, Sendable {
     package static let request = Workload(isJob: false)
     /// A job: work that should be delayed rather than run twice.
     package static let job = Workload(isJob: true)
-    /// The workload with the longest possible quarantine.
+    /// A job with an unlimited TTL, which gets the longest possible quarantine.
     static let longestJob = job.outlasting(.forever)
 
     let isJob: Bool
-    /// The job's TTL, which the quarantine must outlast. The value is in seconds, capped at 60; zero if the TTL is not
-    /// above the default. It is only one byte wide, because every request stores it.
+    /// The job's TTL in seconds, capped at 60. The value is zero unless the TTL exceeds the default. The type is small
+    /// because every request stores this value.
     fileprivate var ttlSeconds: UInt8 = 0
 
     /// Returns this workload, adjusted for a lock with this TTL.
     ///
-    /// The quarantine should outlast any lock that a node has lost, and other holders of the lock probably use the same
-    /// TTL. The rule: *a job's quarantine and recovery outlast its own TTL, up to a TTL of 60 s.* Without that limit, a
-    /// TTL of an hour would stop jobs for an hour after every restart.
+    /// The quarantine should outlast any lease that a node has lost. Such a lease probably had the same TTL as this
+    /// job. The rule: *quarantine and recovery outlast the job's TTL, up to a TTL of 60 s.* Without that limit, a TTL
+    /// of an hour would stop jobs for an hour after every restart.
     package func outlasting(_ ttl: Nanoseconds) -> Workload {
         guard isJob, ttl > Settings.defaultTTL else { return self }
         return Workload(isJob: true, ttlSeconds: UInt8(min(ttl, .seconds(60)).secondsRoundedUp))
@@ -34,8 +34,7 @@ package struct QuarantineTimes: Hashable, Sendable {
     /// The length of the recovery after a data loss. After this time, every lease that the node may have lost has
     /// expired, so the node's grants count like those of any other node.
     package var recovery: Nanoseconds
-    /// Whether the user has set the quarantine explicitly. If so, a long TTL lengthens only the recovery, and not the
-    /// quarantine.
+    /// Whether the user has set the quarantine explicitly. If so, a long TTL lengthens only the recovery.
     package var isFixed = false
 
     /// The default times. The 36 s cover the default TTL (30 s), clock drift (1 s), and 5 s in which an old primary may
@@ -81,7 +80,7 @@ package struct QuarantineTimes: Hashable, Sendable {
         }
     }
 
-    /// The time within which a holder must notice a data loss and reclaim its key. Capped at the default, because other
-    /// clients may use the default even if this client has a longer quarantine.
+    /// The time within which a holder must notice a data loss and reclaim its key. It is at most 3 s, because other
+    /// clients may use the default quarantine, which can end that soon.
     package var reaction: Nanoseconds { min(shortest, Self.standard.shortest) }
 }
