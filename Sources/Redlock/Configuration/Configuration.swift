@@ -122,10 +122,8 @@ extension Redlock {
         package var maximumAttempts: Int?
 
         /// The time that a holder gets to stop its work. A lease that was not renewed is reported as lost this long
-        /// before it expires.
-        ///
-        /// Default nil: a tenth of the TTL. The range is 0 to half of the TTL, and a longer margin is capped. If
-        /// ``maximumHold`` is shorter than the TTL, these fractions apply to the maximum hold instead.
+        /// before it expires. Default nil: a tenth of the TTL. The range is 0 to half of the TTL, and a longer margin
+        /// is capped. If ``maximumHold`` is shorter than the TTL, these fractions apply to the maximum hold instead.
         public var lossMargin: Duration?
 
         /// The longest time that a lease may be held, renewals included; at least 10 ms. Default nil: no limit, so a
@@ -172,7 +170,6 @@ extension Redlock {
         public var holder = Holder.process
 
         /// The TLS certificate and key files for all Redis, SQL and etcd nodes. A URL may name its own files instead.
-        ///
         /// Setting any file here enables TLS. The client then rejects any URL that disables TLS or names a Unix socket.
         ///
         /// TLS to Redis needs the package trait `TLS`. Default: the system's CA certificates, no client certificate.

@@ -74,7 +74,8 @@ extension Redlock {
             public static let runFailed = Kind(rawValue: "runFailed")
             /// This process waits for ``Event/retryIn`` before retrying a failed run.
             public static let runDelayed = Kind(rawValue: "runDelayed")
-            /// An attempt at a run was cancelled or shut down. Another process can take the run over.
+            /// A job's run was interrupted by cancellation or by the client's shutdown. Another process can retry the
+            /// run.
             public static let runInterrupted = Kind(rawValue: "runInterrupted")
             /// Scheduled runs were skipped because they had not succeeded when the next run became due. ``Event/run``
             /// is the first skipped run. Reported by a process that was waiting for that run, or else by the next

@@ -20,7 +20,7 @@ package struct JobHolder<Held: Lease>: Sendable {
         machine = JobMachine(request.rules, lock: request.key, holder: holder, quorum: redlock.majority, at: now)
     }
 
-    /// Reads the job's record. If an attempt is due, writes the start of the attempt to the record.
+    /// Reads the job's record. If the job should run now, records that a new attempt has started.
     ///
     /// - Returns: The attempt, or the reason for not starting one; nil if the lease became invalid first.
     /// - Throws: `CancellationError`, or `unavailable` if no quorum could read and write the record within one TTL.

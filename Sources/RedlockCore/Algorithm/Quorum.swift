@@ -33,8 +33,8 @@ package struct Quorum: Hashable, Sendable {
         if shares.count == 2 { other = shares[1] }
     }
 
-    /// The minimum number of nodes in a quorum. While the node list is being changed, a node that is in both lists
-    /// counts for both.
+    /// The size of the smallest quorum. While the node list is being changed, a quorum needs a majority of both the old
+    /// list and the new list.
     package var least: Int {
         let shared = min(share.nodes.intersection(other.nodes).count, share.needed, other.needed)
         return share.needed + other.needed - shared

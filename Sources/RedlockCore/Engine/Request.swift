@@ -191,7 +191,7 @@ package struct ExtensionRefusal: Hashable, Sendable {
 /// The reason why a lease ended without a release. A loss is reported once, if possible before the validity ends.
 package struct Loss: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
-        /// The lease is about to expire, and no renewal has succeeded.
+        /// The lease is about to expire, because it was not renewed in time.
         case notExtended
         /// The lease has already expired, because this process was stopped or starved of CPU time.
         case expired

@@ -55,8 +55,8 @@ struct Reclaim {
         }
         // Set the key now if the renewal was sent as `extend`, which cannot restore a missing key.
         //
-        // Try even if the node reports another holder. That holder may be only a waiter with a reservation, and a
-        // reclaim overrides reservations.
+        // Try even if the node reports that the key is taken. The key may just be reserved for a waiter, and a reclaim
+        // overrides reservations.
         if vote.lacksKey, case .extend(let milliseconds) = reply?.verb { return .setKey(milliseconds: milliseconds) }
         let reaction = context.policy.times.reaction
         guard vote != .granted, !vote.isLate, context.now < quarantine.since + reaction else { return .count(vote) }

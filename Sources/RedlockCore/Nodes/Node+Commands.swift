@@ -55,8 +55,8 @@ extension Node {
             // The node is stalled: an earlier command has timed out. Fail an acquire at once, because the attempt would
             // run out of time while it waits to be sent.
             if content.command.isAcquire || content.isOptionalRepair { return .failed(.stalled) }
-            // Queue the command until the node has caught up. A renewal that restores a lost key skips the queue: the
-            // key must be back before the node grants locks again.
+            // Queue the command until the late replies have arrived. A renewal that restores a lost key skips the
+            // queue, because the key must be back before the node's quarantine ends.
             guard isRepair else {
                 queued.append(pending)
                 _ = queued.markLate()
@@ -103,9 +103,8 @@ extension Node {
     /// - Parameter isWanted: Whether a command is still needed.
     mutating func sendQueued(isWanted: (Purpose) -> Bool, into batch: inout Batch) {
         guard !queued.isEmpty, isConnected, !inFlight.isStalled else { return }
-        // Votes count only if the server was recently confirmed as the primary. On a slow node, that confirmation could
-        // expire before the votes arrive. So first send any due probe (a request for the server's info), whose reply
-        // can renew the confirmation.
+        // Votes count only if the server was recently confirmed as the primary. If the server is slow, that
+        // confirmation could expire before the votes arrive. A probe that is sent ahead of the commands can renew it.
         probeIfDue(into: &batch)
         while !queued.isEmpty, trust.isConfirmed(at: queued.since, policy: batch.policy) {
             let (pending, wasLate) = queued.removeFirst()

@@ -5,8 +5,8 @@ struct OpenConnection: Sendable {
     var probedAt: Instant
     /// Whether this client has just written the ``DataLossMarker``, and the next probe will read it back.
     var isReadingBack = false
-    /// The start of the current period in which commands fail because the ``PrimaryCheck`` cannot connect. Nil outside
-    /// such a period.
+    /// The time since which commands have been failing because no second connection has confirmed that this server is
+    /// still the primary (``PrimaryCheck``). Normally nil.
     var unconfirmedSince: Instant?
 
     init(_ dial: Dial, at now: Instant) {

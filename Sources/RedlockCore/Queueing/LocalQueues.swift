@@ -5,7 +5,7 @@
 /// type maintains the queue order and the subscriptions, and never modifies a session. Its state is private to this
 /// file.
 struct LocalQueues: Sendable {
-    /// The instruction to a session whose turn has come.
+    /// The next step for a queued session: try to acquire the lock now, or after a delay.
     enum Turn {
         case tryNow
         case backOff(until: Instant)

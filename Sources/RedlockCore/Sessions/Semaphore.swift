@@ -22,7 +22,8 @@ struct FreePermits: Sendable {
         counts.contains { $0 > 0 && Int($0) + unknown >= quorum.least }
     }
 
-    /// Returns the permits with the highest number of "free" reports. Returns all permits if none was reported free.
+    /// Returns the permits that are free on the largest number of nodes. Permits in ``held`` never count as free.
+    /// Returns all `count` permits if none counts as free.
     func best(of count: UInt16) -> [UInt16] {
         let most = counts.max() ?? 0
         return (0..<count).filter { most == 0 || counts[Int($0)] == most }

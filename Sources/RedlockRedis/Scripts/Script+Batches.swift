@@ -1,7 +1,7 @@
 internal import RedlockCore
 
 extension Script {
-    /// Releases many locks that have no waiters: the ``BatchScript`` version of ``release``.
+    /// Releases many locks, but skips those with waiters. This is the ``BatchScript`` version of ``release``.
     ///
     /// - KEYS: all lock keys, followed by the keys of their wait queues.
     /// - ARGV: all owner IDs in one string.

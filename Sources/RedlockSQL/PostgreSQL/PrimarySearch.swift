@@ -33,7 +33,7 @@ enum PrimarySearch {
 
     private struct Answers {
         var candidates: [Candidate] = []
-        /// The last error of each host that is not a candidate, by the host's position in the URL.
+        /// The last error of each host that has not answered as a primary, by the host's position in the URL.
         var failures: [Int: DialFailure] = [:]
         var isOver = false
     }

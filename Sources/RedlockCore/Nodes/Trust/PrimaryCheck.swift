@@ -74,7 +74,8 @@ struct PrimaryCheck: Sendable {
     /// Handles a new server process. Forgets the expected number of replicas, unless the process may be the old primary
     /// after a restart.
     ///
-    /// A replica may have been promoted during that restart. The missing replica then reveals the failover.
+    /// A replica may have been promoted during that restart. The old primary then has fewer replicas than expected,
+    /// which reveals the failover.
     mutating func observeNewServer(uptime: Nanoseconds?, at now: Instant) {
         // Add 1 s, because the uptime is accurate only to a second.
         if let uptime, confirmedAt < now - uptime + .seconds(1) { return }

@@ -8,8 +8,8 @@ package struct Workload: Hashable, Sendable {
     static let longestJob = job.outlasting(.forever)
 
     let isJob: Bool
-    /// The job's TTL in seconds, capped at 60. The value is zero unless the TTL exceeds the default. The type is small
-    /// because every request stores this value.
+    /// The job's TTL in seconds, capped at 60. Zero for an ordinary request, or if the TTL does not exceed the default.
+    /// The type is small because every request stores this value.
     fileprivate var ttlSeconds: UInt8 = 0
 
     /// Returns this workload, adjusted for a lock with this TTL.
