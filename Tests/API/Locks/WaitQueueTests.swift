@@ -192,7 +192,7 @@ struct WaitQueueTests {
 
     @Test("Tasks of one process that ask together each get a permit, without a wait")
     func together() async throws {
-        let redlock = try Redlock(nodes: InMemoryNodes(3))
+        let redlock = try Redlock(nodes: InMemoryNodes(3, clock: ManualClock()))
         let asking = (0..<64).map { _ in
             Task {
                 try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
