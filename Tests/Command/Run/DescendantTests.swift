@@ -196,7 +196,8 @@ struct DescendantTests {
         let run = try cluster.start(
             #"$RUN --ttl 2 \#(options) r -- sh -c '\#(wrapper) sh -c "trap \"\" TERM; echo \$\$; exec sleep 100" & wait'"#
         )
-        let worker = try #require(await run.readLine().flatMap { Int32($0) })
+        let line = try #require(await run.readLine())
+        let worker = try #require(Int32(line), "\(line)")
         cluster.onAll("DEL", "r")
         try await eventually("the worker is gone", within: .seconds(30)) { kill(worker, 0) != 0 }
         await run.expect(exit: 76)

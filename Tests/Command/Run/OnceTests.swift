@@ -215,7 +215,8 @@ struct OnceTests {
         try await cluster.expect("\(late) a -- false", saying: "is already done; use --rerun")
         #expect(try await cluster.expect("\(late) --rerun a -- echo again") == ["again"])
         let night = "$RUN --every 366d --once-ok b -- true"
-        #expect(try await cluster.expect("\(night) && \(night) && $R status $LOOK --max-age 26h b").isEmpty)
+        let output = try await cluster.expect("\(night) && \(night) && $R status $LOOK --max-age 26h b")
+        #expect(output.isEmpty, "\(output)")
     }
 
     @Test("Giving up a run because the lock is held is reported, even with -E 0")
