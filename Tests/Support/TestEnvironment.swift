@@ -23,6 +23,7 @@ enum TestEnvironment {
         // Reading the option rejects a wrong value, even if no selected test depends on it.
         _ = isThorough
         removeContributorSettings()
+        ignoreBashrc()
         keepServerDataInMemory()
     }()
 
@@ -40,6 +41,12 @@ enum TestEnvironment {
         }
         for name in names where name.hasPrefix("REDLOCK_") && !name.hasPrefix("REDLOCK_TEST_") { unsafe unsetenv(name) }
         unsafe setenv("REDLOCK_CONFIG", "\(repositoryRoot)/Tests/Support/empty.conf", 1)
+    }
+
+    /// Tests give programs a socket as standard input. A top-level `bash -c` takes that for a remote login, and runs
+    /// ~/.bashrc, whose output would mix with the program's. With SHLVL set, no bash is the top-level shell.
+    private static func ignoreBashrc() {
+        unsafe setenv("SHLVL", "1", 1)
     }
 
     /// The servers sync every write, so a busy disk would delay them. They need up to 2 GiB. A TMPDIR that is set
