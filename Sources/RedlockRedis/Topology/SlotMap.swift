@@ -47,7 +47,8 @@ struct SlotMap {
             ranges = ranges.map { ($0.slots, Member(endpoint: sender, hostName: nil), 0) }
             return
         }
-        members = Array((all.filter { $0.endpoint == sender } + all.shuffled()).prefix(Self.maximumMembers))
+        let preferred = all.filter { $0.endpoint == sender }
+        members = Array((preferred + all.subtracting(preferred).shuffled()).prefix(Self.maximumMembers))
     }
 
     var shards: Int { Set(ranges.map(\.owner)).count }

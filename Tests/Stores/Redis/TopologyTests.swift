@@ -78,6 +78,12 @@ struct TopologyTests {
         #expect(map.members.count == SlotMap.maximumMembers && map.shards == 100)
     }
 
+    @Test("The member that sent the reply is remembered first, and only once")
+    func senderComesFirst() throws {
+        let reply = Reply.list([range(0, 9, (.text("other"), 2)), range(10, 19, (.text("seed"), 1))])
+        #expect(try SlotMap(reply, from: sender).members.map(\.endpoint.description) == ["seed:1", "other:2"])
+    }
+
     @Test("A malformed entry gives its slots no owner, and spoils no other entry")
     func malformed() throws {
         let entries = [
