@@ -120,6 +120,7 @@ private struct JSONReader {
         guard let number = Int64(text) else {
             throw error(text.isEmpty ? "a value is missing" : "\(text) is not a 64-bit integer")
         }
+        guard text == String(number) || text == "-0" else { throw error("\(text) has a leading zero") }
         return .number(number)
     }
 
@@ -168,7 +169,7 @@ private struct JSONReader {
 
     private mutating func readCodeUnit() throws(JSON.ParseError) -> UInt16 {
         let digits = String(decoding: bytes[position...].prefix(4), as: UTF8.self)
-        guard digits.utf8.count == 4, let unit = UInt16(digits, radix: 16) else {
+        guard digits.utf8.count == 4, digits.allSatisfy(\.isHexDigit), let unit = UInt16(digits, radix: 16) else {
             throw error("\\u\(digits) is not a valid Unicode escape")
         }
         position += 4

@@ -57,6 +57,16 @@ struct ScheduleTests {
         #expect(try JSON(parsing: JSON.string(nasty).text) == .string(nasty))
     }
 
+    @Test("JSON refuses leading zeros, and a sign in a Unicode escape", arguments: ["007", "-01", #""\u+041""#])
+    func invalidJSON(text: String) {
+        #expect(throws: JSON.ParseError.self) { try JSON(parsing: text) }
+    }
+
+    @Test("JSON reads numbers that contain zeros", arguments: [0, 10, -100] as [Int64])
+    func zeros(number: Int64) throws {
+        #expect(try JSON(parsing: "\(number)") == .number(number))
+    }
+
     @Test("shrinking keeps the failure, and removes most of the rest")
     func shrinking() throws {
         let search = MutantSearch(try #require(Mutant.named("maximum-attempts-ignored")))
