@@ -58,7 +58,7 @@ static int become(const struct cprocess_start *how, pid_t parent) {
     for (int number = 0; number < 3; number++) {
         int source = how->descriptors[number];
         if (source == cprocess_unchanged) continue;
-        if (source == cprocess_nothing) source = open("/dev/null", O_RDWR);
+        if (source == cprocess_nothing) source = open("/dev/null", O_RDWR | O_CLOEXEC);
         // If the source already has the target number, dup2 does nothing and leaves close-on-exec set. So clear that
         // flag instead.
         if (source < 0 || (source == number ? fcntl(number, F_SETFD, 0) : dup2(source, number)) < 0) return errno;

@@ -25,6 +25,7 @@ extension ChildProcess {
         var buffer = [UInt8](repeating: 0, count: 4_096)
         while true {
             let count = unsafe recv(ownEnd, &buffer, buffer.count, 0)
+            if count < 0, errno == EINTR { continue }
             guard count > 0 else { break }
             output += buffer[..<count]
         }
