@@ -13,7 +13,7 @@ extension NodeFindings {
                 Finding(
                     .note, code: .forgetsRuns, seen: "durable persistence could not be verified",
                     risk:
-                        "Locks are safe, but a crash can lose a job's record. A run that has succeeded can then run again.",
+                        "A crash can lose a job's record. A run that has succeeded can then run again.",
                     change:
                         "Make jobs idempotent, or set `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no`, which slows all writes."
                 )

@@ -57,8 +57,8 @@ extension NodeFindings {
                     risk:
                         "If the clock is set forward, locks on this node expire early. A step of more than 3 s also starts a quarantine.",
                     change:
-                        "Let NTP slew the clock (chronyd with `makestep 1 3`). Step "
-                        + "it only while the node is stopped."
+                        "Let NTP slew the clock by at most 0.1 % (chronyd with `makestep 1 3` and `maxslewrate 1000`). "
+                        + "Step it only while the node is stopped."
                 )
             ]
         }
