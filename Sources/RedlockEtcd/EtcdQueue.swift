@@ -40,8 +40,7 @@ struct EtcdQueue {
         var readyAt: Int64
         var state = State.unsent
         var tries = 0
-        /// Whether ``EtcdQueue`` may time the command out. The flag is set when an extra delay is possible, for
-        /// example because the command needs a TTL lookup.
+        /// Whether the command may be delayed, for example by a TTL lookup. ``EtcdQueue`` times out only such commands.
         var isDelayed = false
 
         var isUnsent: Bool { if case .unsent = state { true } else { false } }

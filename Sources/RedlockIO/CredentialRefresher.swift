@@ -82,8 +82,8 @@ package final class CredentialRefresher: Transport {
             nodes[node].waiting = (id, handler)
             if nodes[node].fetchDeadline != nil { handler(.handshakeError("waiting for credentials")) }
         }
-        // If the node is already connected, the new connection only checks which server is the primary. These checks
-        // are frequent, so skip the fetch. If the server rejects the credentials, `open` fetches new ones.
+        // Fetch new credentials only if the node is not connected. Otherwise this connection is one of the frequent
+        // primary checks, which use the cached credentials. If the server rejects those, `open` fetches new ones.
         if nodes[node].selected == nil { refreshCredentials(of: node) }
     }
 

@@ -10,7 +10,8 @@ extension Redlock {
     /// If the lock cannot be kept, `body` is cancelled before the lock expires, so `body` must respond to cancellation.
     ///
     /// Slow nodes, reconnects and quarantines can make the call wait longer than `wait`: up to 11 s longer on Redis
-    /// with the default settings. Overloaded nodes can add another 2 s.
+    /// with the default settings. Overloaded nodes can add another 2 s, and competing clients that split the votes
+    /// another 5 s.
     ///
     /// For fencing tokens, readers and semaphores, see ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///

@@ -2,8 +2,8 @@ import Redlock
 
 /// Decides when to tell the user why the program is still waiting for a lock.
 struct WaitNotice: Sendable {
-    /// The delay before the user is told that too few nodes are available. A retry during this time may show that
-    /// another client holds the lock anyway, which makes a message about the nodes unnecessary.
+    /// The delay before the user is told that too few nodes are available. This leaves time for a retry, which may show
+    /// that the real cause of the wait is another client holding the lock.
     private static let outageNoticeDelay = Duration.milliseconds(400)
     /// The minimum interval between two "waiting" messages that give different causes. A message with the same cause is
     /// repeated only after `repetition`.

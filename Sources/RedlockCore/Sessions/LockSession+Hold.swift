@@ -25,9 +25,9 @@ extension LockSession {
 
     mutating func sendRenewal(effects: inout Effects) {
         guard let (renewal, nodes) = machine.takeRenewalToSend(at: effects.now) else { return }
-        // Restoring a lost key (``Reclaim``) is safe only during the node's quarantine, while the node grants no locks.
-        // Skip a node that was not recently confirmed as the primary. The write would have to wait for that
-        // confirmation, and the quarantine could end meanwhile.
+        // Choose the nodes on which to restore a lost key (``Reclaim``). The others get an ordinary renewal.
+        // Restoring is safe only until the node's quarantine ends, so the command must not wait for a primary check.
+        // Therefore choose only nodes that were recently confirmed as the primary.
         let reclaimed = nodes.filter {
             Reclaim(on: $0, for: self, effects: effects)?.isAllowed == true
                 && effects.nodes.isConfirmed($0, at: effects.context)
