@@ -50,7 +50,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         case .promptWrites: "The holder was paused between its check and its write. Only a fencing token prevents this."
         case .reclaim:
             "Nodes lost the holder's key, and the holder did not restore it within the quarantine. A quarantine of the "
-                + "TTL plus 1 % and 5 s prevents this."
+                + "TTL plus 1 % and 5 s prevents a second holder."
         case .jobRecords: "Nodes lost the record of a job, or a minimum hold. The quarantine protects neither."
         case .fencingCounters: "Nodes lost their fencing counters, and a client's wall clock was behind the last token."
         }
