@@ -36,7 +36,7 @@ struct EtcdQueue {
 
         var plan: EtcdCommandPlan
         let givenAt: Int64
-        /// The time at which the command was queued, or queued again after a transaction.
+        /// The time at which the command was last queued: initially ``givenAt``, and reset for each retry.
         var readyAt: Int64
         var state = State.unsent
         var tries = 0

@@ -191,8 +191,8 @@ extension EventLoop {
                 hasExpired = true
             case let number:
                 guard let watch = watches[number] else { continue }
-                // A hang-up or an error is treated as readable and writable, so that the next read or write reports the
-                // failure.
+                // The handler runs for every event. `isWritable` is also true after a hang-up or an error, so that the
+                // handler's next read or write reports the failure.
                 watch.handler(event.isWritable)
             }
         }

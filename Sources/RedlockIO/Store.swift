@@ -78,7 +78,7 @@ package enum Store: Hashable, Sendable, CaseIterable {
 }
 
 extension NodeAddress {
-    /// Maximum number of hosts in one URL, and of IP addresses that are tried for each etcd host.
+    /// Maximum number of hosts in one URL. Also limits how many IP addresses are tried for each etcd host.
     package static let mostMembers = 9
 
     /// The node's address and the database that holds the lock keys, safe to print.

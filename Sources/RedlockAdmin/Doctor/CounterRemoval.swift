@@ -86,10 +86,11 @@ package struct CounterRemoval: Sendable {
 
     private var deadline: Int64 { BootClock.nanoseconds + Self.stepTimeout.count }
 
-    /// Whether `key` is a fencing counter (see ``Command/counterKey(of:)``) under the key prefix of `keys`.
+    /// Whether `key` is the fencing counter (see ``Command/counterKey(of:)``) of a lock under this key space's prefix.
     ///
-    /// Returns false if the lock's key has a hash tag but the prefix has none. Deleting that counter is unsafe, because
-    /// the tag's own low-water mark is not raised.
+    /// Returns false if that lock's key has a hash tag but the prefix has none. A client with that tag in its prefix
+    /// uses a separate low-water mark. This removal does not raise that mark, so deleting the counter could let the
+    /// client's fencing tokens go backwards.
     private static func isCounter(_ key: [UInt8], of keys: KeySpace) -> Bool {
         let closingBrace = key.firstIndex(of: UInt8(ascii: "}"))
         let isInBraces =

@@ -70,10 +70,10 @@ extension ServerReport {
         missingPermission = serverInfo.missingPermission
     }
 
-    /// Determines whether a password is needed to acquire and delete locks.
+    /// Determines whether a password is needed to acquire and delete locks. Returns nil if that is unknown.
     ///
-    /// Returns nil if the test without a password was inconclusive, because it got no reply or its connection was
-    /// rejected. Also returns nil if the URL's own user lacks the permission to delete keys.
+    /// If the URL has a password, the doctor also connects without it. The result is nil if that connection gets no
+    /// reply or is rejected. If the URL has no password, the result is nil unless the trial `DEL` was permitted.
     private static func access(_ answers: NodeAnswers) -> Access? {
         guard answers.hasPassword else {
             guard let reply = answers.trialReply(for: "+del") else { return nil }

@@ -112,8 +112,8 @@ enum TicketCommands {
             throw UsageError("invalid ticket; expected the output of `redlock acquire`")
         }
         var configuration = try ClientOptions.configuration(arguments)
-        // Give slow connections more time: an attempt's time limit is derived from the shortest quarantine. A longer
-        // quarantine does not delay `extend` or `release`, because it blocks only new locks.
+        // An attempt must finish within the shortest quarantine, so lengthen that quarantine to give slow connections
+        // more time. This does not delay `extend` or `release`, because a quarantine blocks only new locks.
         configuration.automaticQuarantine.shortest = configuration.automaticQuarantine.job
         if !arguments.has("connect-timeout") { configuration.connectTimeout = connectTimeout }
         let prefix = ticket.keyPrefix

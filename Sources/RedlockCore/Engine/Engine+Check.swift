@@ -38,8 +38,8 @@ extension Engine {
         guard census.queuesWithoutHead == 0 else { return .head }
         guard nodes.wantsSubscriptions == localQueues.isListening else { return .demand }
         guard census.subscribed.allSatisfy({ nodes.isListening($0) }) else { return .subscriptions }
-        // A backlog is allowed only while the nodes are busy. This check has no clock, so it uses `distantFuture`. That
-        // works because time alone never frees a busy node.
+        // A backlog is allowed only while the nodes are busy. This check does not know the current time, so it uses
+        // `distantFuture`. The result is still valid, because a busy node stays busy until some event occurs.
         let later = Context(now: .distantFuture, policy: policy)
         guard sessions.backlog.isEmpty || !nodes.hasCapacity(at: later, waitsForStalled: true) else { return .capacity }
         return checkSessions(against: census)

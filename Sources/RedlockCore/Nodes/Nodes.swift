@@ -283,9 +283,9 @@ extension Nodes {
 extension Nodes {
     func isListening(_ node: Int) -> Bool { nodes[node].listener.isReady }
 
-    /// Whether this process can expect a notification when a lock is released. A holder releases its key on a quorum of
-    /// nodes, and any of those nodes can send the notification. So the result is false only if subscriptions are
-    /// failing on a whole quorum.
+    /// Whether this process can expect a notification when a lock is released. False if subscriptions are failing on
+    /// enough nodes to form a quorum: the holder might have its key on only those nodes, so no notification would
+    /// arrive. With fewer failing nodes, every quorum includes a node that can send one.
     func canNotify(_ policy: Policy) -> Bool {
         !policy.quorum.isMetInOneList(by: all.filter { nodes[$0].listener.isFailing })
     }

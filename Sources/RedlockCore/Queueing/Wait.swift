@@ -85,8 +85,9 @@ extension Sessions {
         return isHolder(localQueues.head(for: index)) ? .holder : .contender
     }
 
-    /// Returns the refusal to report when a request times out in this session's local queue. If the head of the queue
-    /// holds the lock, the refusal names that holder. Otherwise this is the nodes' latest refusal, if any.
+    /// Returns the refusal to report if the session's request times out in the local queue. If the head of the queue
+    /// holds the lock, returns a refusal that names the head as the holder. Otherwise returns the latest refusal from
+    /// the nodes, or nil if there is none.
     private func sharedRefusal(for index: Int) -> SharedRefusal? {
         guard let head = localQueues.head(for: index), isHolder(head) else {
             return localQueues.latestRefusal(for: index)

@@ -88,10 +88,10 @@ extension LockSession {
         effects.answer(.detached(id, wasHeld: true))
     }
 
-    /// Handles a lease that its holder has dropped without a release.
+    /// Handles a lease that its holder has dropped without releasing it.
     ///
-    /// Normally the keys are left to expire. If they would expire before the minimum hold ends, a release extends their
-    /// TTL to the end of the minimum hold.
+    /// Normally the keys are left to expire. If they would expire before the minimum hold ends, this method calls
+    /// `release`, which keeps the keys until the minimum hold ends. A lost lease is also released.
     mutating func drop(effects: inout Effects) {
         let minimumHoldEnd = machine.lease.start + (request.minimumHold ?? .zero)
         if machine.isHeld, minimumHoldEnd <= keys.latest.expiry {

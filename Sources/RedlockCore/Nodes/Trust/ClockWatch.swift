@@ -17,10 +17,11 @@ struct ClockWatch: Sendable {
     /// The shortest time between two samples.
     static let interval = Nanoseconds.seconds(1)
 
-    /// The smallest amount by which the node's clock has been ahead of ours since the last jump, in nanoseconds. The
-    /// value is an upper bound, to allow for network delay. See ``lead(of:at:policy:)``.
+    /// The baseline for detecting jumps: the lowest lead of the node's clock over ours since the last jump, in
+    /// nanoseconds (see ``lead(of:at:policy:)``). Because of network delay, a sample gives only a range of possible
+    /// leads. The baseline uses the top of that range, so that a slow reply never looks like a jump.
     ///
-    /// Each sample is compared with this baseline, so that many small jumps add up and are detected.
+    /// Each sample is compared with the baseline, so that many small jumps add up and are detected.
     private var lowestLead: Int64?
     /// The earliest time at which the node's clock may be sampled again.
     private(set) var due = Instant.distantPast
