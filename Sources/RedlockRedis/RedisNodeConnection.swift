@@ -44,7 +44,7 @@ final class RedisNodeConnection {
             open(at: address, keys: keys)
         case .single, .cluster:
             let keys = keys.onCluster
-            find(by: ClusterLookup(of: keys, at: address, known: known), keys: keys)
+            find(by: ClusterLookup(of: keys, at: address, known: known, isReadOnly: purpose == .reading), keys: keys)
         }
     }
 

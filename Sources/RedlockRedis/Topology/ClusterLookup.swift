@@ -4,10 +4,12 @@ internal import RedlockIO
 /// Finds the cluster member that owns the hash slot of this client's keys.
 ///
 /// The rule: *ask a member that the URL lists. If that member fails, or did not reply last time, also ask a few other
-/// members, and use the first reply.* The URL's hosts are asked first, because they may now belong to a new cluster.
+/// members. Use the first reply of a member that serves keys.* The URL's hosts are asked first, because they may now
+/// belong to a new cluster.
 ///
-/// One reply is enough, even if it is out of date. A former owner rejects commands for a slot that it has lost. An
-/// owner that is cut off from the majority of the cluster stops serving.
+/// A member that is cut off from the majority misses failovers, and goes on naming the former owner. It stops serving
+/// keys before the majority promotes a replica, so the error `CLUSTERDOWN` identifies such a member. Any other reply is
+/// out of date only for a moment, and a former owner rejects commands for a slot that it has lost.
 final class ClusterLookup: Lookup {
     /// Maximum number of members that are queried at the same time.
     private static let width = 3
@@ -15,6 +17,7 @@ final class ClusterLookup: Lookup {
     private let known: KnownServers
     private let address: NodeAddress
     private let keys: KeySpace
+    private let isReadOnly: Bool
     /// The cluster members that have not been queried yet. Initially, the first one is a host from the URL.
     private var candidates: [NodeAddress]
     private var urlQuery: Query?
@@ -23,8 +26,9 @@ final class ClusterLookup: Lookup {
     private var firstFailure: ConnectionFailure?
     private var finish: Completion?
 
-    init(of keys: KeySpace, at address: NodeAddress, known: KnownServers) {
+    init(of keys: KeySpace, at address: NodeAddress, known: KnownServers, isReadOnly: Bool = false) {
         self.keys = keys
+        self.isReadOnly = isReadOnly
         self.address = address
         self.known = known
         // Prefer the member that replied to the last lookup, because the others may hang.
@@ -58,13 +62,19 @@ final class ClusterLookup: Lookup {
         }
     }
 
+    /// A command that shows whether a member serves keys. It changes nothing, because its key does not exist. With
+    /// `cluster-allow-reads-when-down`, a member that is cut off rejects only writes.
+    private var trial: [[UInt8]] {
+        [isReadOnly ? "GET" : "DEL"].words + [keys.marker + ":trial:\(UInt64.random(in: 0 ... .max))".utf8]
+    }
+
     private func ask(_ member: NodeAddress, isOfURL: Bool) -> Query {
-        let query = Query([["CLUSTER", "SLOTS"].words], at: member, by: known.connectors)
+        let query = Query([["CLUSTER", "SLOTS"].words, trial], at: member, by: known.connectors)
         unanswered += 1
         query.start { [self] replies in
             unanswered -= 1
             do throws(ConnectionFailure) {
-                let map = try SlotMap(try replies.get()[0], from: member.endpoint)
+                let map = try slotMap(in: try replies.get(), of: member)
                 if isOfURL { known.informant = member.endpoint }
                 try use(map, from: member)
             } catch {
@@ -73,6 +83,18 @@ final class ClusterLookup: Lookup {
             }
         }
         return query
+    }
+
+    /// Returns the member's view of the cluster, or throws if the member serves no keys.
+    private func slotMap(in replies: [Reply], of member: NodeAddress) throws(ConnectionFailure) -> SlotMap {
+        let map = try SlotMap(replies[0], from: member.endpoint)
+        guard case .error(let text) = replies[1], text.hasPrefix("CLUSTERDOWN") else { return map }
+        // The member still knows the addresses of its peers, which a new process cannot learn elsewhere.
+        if known.members.isEmpty {
+            known.members = map.members
+            candidates += map.members.map(address.server).filter { $0 != member }
+        }
+        throw ConnectionFailure("\(member): \(text)", kind: .notReady)
     }
 
     private func use(_ map: SlotMap, from member: NodeAddress) throws(ConnectionFailure) {

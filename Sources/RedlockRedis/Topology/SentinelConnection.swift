@@ -7,6 +7,7 @@ final class SentinelConnection {
     /// A finished query, kept so that its connection can be reused.
     private var spare: Query?
     private var subscription: Query?
+    private var isRetired = false
 
     /// Sends the commands in `questions` to the Sentinel. Pass the same commands in each call, because a ``Query`` is
     /// reused and always sends its original commands. The caller has exclusive use of the returned query until
@@ -19,7 +20,7 @@ final class SentinelConnection {
     ) -> Query {
         // If the query connection has closed or stopped replying, reopen the subscription too, because the same fault
         // may have broken it.
-        if spare?.isIdle == false { close() }
+        if exchange(&isRetired, with: false) || spare?.isIdle == false { close() }
         if let onSwitch, subscription?.isClosed != false {
             subscription = Query([["SUBSCRIBE", "+switch-master"].words], at: address, by: connectors)
             subscription?.start(onMessage: onSwitch) { _ in }
@@ -34,6 +35,10 @@ final class SentinelConnection {
     }
 
     func putBack(_ query: Query) { exchange(&spare, with: query)?.close() }
+
+    /// Makes the next lookup open new connections. Call this if the Sentinel is cut off or names no primary, because
+    /// the same address may also lead to other Sentinels, as a Kubernetes Service does.
+    func retire() { isRetired = true }
 
     func close() {
         spare.take()?.close()

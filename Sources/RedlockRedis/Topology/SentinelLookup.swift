@@ -8,9 +8,9 @@ internal import RedlockPlatform
 /// and the primary is the first server that at least half of them report.* A failover needs more than half of the
 /// Sentinels, so the Sentinels that missed it are too few to agree on the former primary.
 ///
-/// The URL may list only some of the Sentinels, and those may all be cut off. A Sentinel counts as cut off if it
-/// reaches fewer than half of all Sentinels. If only cut-off Sentinels report a primary, all its replicas must still
-/// follow it.
+/// The URL may list only some of the Sentinels, or one address for all of them. A Sentinel counts as cut off if it
+/// reaches fewer than half of all Sentinels. If only cut-off Sentinels report a primary, the lookup first waits for the
+/// other listed Sentinels. It uses that primary as a last resort, and only while all its replicas follow it.
 final class SentinelLookup: Lookup {
     private let address: NodeAddress
     private let name: String
@@ -37,7 +37,7 @@ final class SentinelLookup: Lookup {
             let query = known.sentinel(at: index).ask(
                 questions, at: address.sentinel(sentinel), by: known.connectors, onSwitch: onSwitch
             ) { [self] in
-                record($0, of: sentinel)
+                record($0, ofSentinel: index)
             }
             queries.append((index, query))
         }
@@ -57,21 +57,28 @@ final class SentinelLookup: Lookup {
         finish?(result)
     }
 
-    private func record(_ replies: Result<[Reply], ConnectionFailure>, of sentinel: NodeAddress.Endpoint) {
+    private func record(_ replies: Result<[Reply], ConnectionFailure>, ofSentinel index: Int) {
         do throws(ConnectionFailure) {
-            named.append(try servers(in: try replies.get(), of: sentinel))
+            let servers = try servers(in: try replies.get(), of: address.members[index])
+            if servers.isCutOff { known.sentinel(at: index).retire() }
+            named.append(servers)
         } catch {
+            known.sentinel(at: index).retire()
             failures.append(error)
         }
+        decide()
+    }
+
+    private func decide() {
         let all = address.members.count
         let needed = (all + 1) / 2
-        let agreeing = named.filter { $0.primary.endpoint == named.last?.primary.endpoint }
-        if agreeing.count >= needed {
-            let servers = agreeing.first { !$0.isCutOff } ?? agreeing[0]
+        let isComplete = named.count + failures.count == all
+        let agreed = named.filter { one in named.count { $0.primary.endpoint == one.primary.endpoint } >= needed }
+        if let servers = agreed.first(where: { !$0.isCutOff }) ?? (isComplete ? agreed.first : nil) {
             known.replicas = servers.knownReplicas
             known.sentinelWatch.record(servers, askedAt: startedAt)
             end(with: .success(servers))
-        } else if named.count + failures.count == all {
+        } else if isComplete {
             let reasons = failures.map(\.reason) + named.map { "one Sentinel reports \($0.primary.endpoint)" }
             let reason = "\(needed) of \(all) Sentinels must agree on the primary (\(reasons.joined(separator: "; ")))"
             // Report `denied` only if so many Sentinels deny access that the rest are too few to agree on the primary.
