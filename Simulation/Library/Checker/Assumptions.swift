@@ -268,7 +268,7 @@ extension RunState {
         if key.promise.isRepairRefused { return "the node had another client's key" }
         if key.grantedAt > quarantine.lowerBound { return "its attempt was still in progress" }
         let reaction = clients[key.holder].quarantineTimes.reaction.count
-        let toReconnect = reaction / 6 + options.dialTimeout(ofNode: key.node)
+        let toReconnect = reaction / 6 + options.connectTimeout
         let needed = max(reaction, toReconnect)
         return key.quarantine < needed ? "with its settings, noticing a loss can take \(Format.length(needed))" : nil
     }

@@ -99,8 +99,7 @@ package final class Policy: Sendable {
         longestAttempt = Rules.longestAttempt(settings)
     }
 
-    /// The time after which a connection attempt to this node is considered late, so that another attempt may start;
-    /// see ``Dialer``.
+    /// The time after which a connection attempt to this node counts as failed; see ``Dialer``.
     package func dialTimeout(of node: Int) -> Nanoseconds { max(connectTimeout, stores[node].shortestDialTimeout) }
 
     /// The time for which a node's connection must be silent before a new connection replaces it: 1 s by default.

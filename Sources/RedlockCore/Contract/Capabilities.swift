@@ -20,8 +20,8 @@ package struct Capabilities: Hashable, Sendable {
     package var canSelectAnyDial = true
     /// The number of round trips that one command may need. The node timeout is multiplied by this number.
     package var roundTrips: Int64 = 1
-    /// The minimum timeout for connecting, which overrides a shorter connect timeout. SQL servers need this minimum,
-    /// because connecting takes a DNS lookup and about ten round trips.
+    /// The minimum time after which a connection attempt counts as failed, even with a shorter connect timeout. SQL
+    /// servers need this minimum, because connecting takes a DNS lookup and about ten round trips.
     package var shortestDialTimeout = Nanoseconds.zero
 
     package static let redis = Capabilities(store: "Redis", hasAllModes: true, hasChannels: true)

@@ -2,6 +2,8 @@
 struct Dial: Sendable {
     let id: ConnectionID
     let startedAt: Instant
+    /// The time from which this attempt counts as failed, although it stays open. Nil once that has been reported.
+    var timeoutAt: Instant?
     /// The first error reply to the handshake. This error may explain why the rest of the handshake gets no reply.
     var error: String?
 }
@@ -17,6 +19,10 @@ struct Dial: Sendable {
 /// that reaches a primary cancels the others.* A dial that has exceeded the timeout is called *late*. The oldest dial
 /// stays open for up to 30 s.
 ///
+/// A dial *times out*, and is reported as a failure, after ``Policy/dialTimeout(of:)``. On Redis and etcd, that is when
+/// it becomes late. A SQL server gets 10 s, but new dials begin as early as on Redis, because a holder must reach a
+/// successor within the same quarantine.
+///
 /// For example, a server hangs from 0 s, and dials begin every 2 s: at 1 s, 3 s, 5 s and so on. If the server resumes
 /// at 6 s, the dial from 1 s succeeds. If the server is replaced at 6 s instead, the dial from 7 s succeeds.
 struct Dialer: Sendable {
@@ -31,8 +37,8 @@ struct Dialer: Sendable {
     /// The time at which the newest connection attempt exceeds the connect timeout. Nil once that attempt has finished
     /// or has been marked as late.
     private(set) var lateAt: Instant?
-    /// Whether the last connection attempt finished only after the connect timeout. If so, the node is known to be
-    /// slow, and the next attempt that exceeds the timeout is not treated as an outage.
+    /// Whether the last connection attempt finished only after it had timed out. If so, the node is known to be slow,
+    /// and the next attempt that times out is not treated as an outage.
     private(set) var isSlow = false
     private var backoff = ReconnectBackoff()
     private(set) var retryAt = Instant.distantPast
@@ -41,6 +47,12 @@ struct Dialer: Sendable {
         self.node = node
         lastID = ConnectionID(number: 0, role: role)
     }
+
+    /// The next time at which an open connection attempt times out; nil if all have timed out already.
+    var timeoutAt: Instant? { open.first { $0.timeoutAt != nil }?.timeoutAt }
+
+    /// The start of the newest open connection attempt, or the distant past if none is open.
+    var latestStart: Instant { open.last?.startedAt ?? .distantPast }
 
     /// Returns the time at which the oldest connection attempt must be cancelled, or the distant future if none is
     /// open.
@@ -51,8 +63,8 @@ struct Dialer: Sendable {
     mutating func dial(_ batch: inout Batch) {
         if open.count == Self.capacity { batch.directives.append(.endDial(node: node, open.remove(at: 1).id)) }
         lastID = ConnectionID(number: lastID.number + 1, role: lastID.role)
-        open.append(Dial(id: lastID, startedAt: batch.now))
-        lateAt = batch.now + batch.policy.dialTimeout(of: node)
+        open.append(Dial(id: lastID, startedAt: batch.now, timeoutAt: batch.now + batch.policy.dialTimeout(of: node)))
+        lateAt = batch.now + batch.policy.connectTimeout
         batch.directives.append(.dial(node: node, lastID))
     }
 
@@ -68,12 +80,16 @@ struct Dialer: Sendable {
         return remove(at: index)
     }
 
-    /// Returns the newest connection attempt if its connect timeout has expired at `instant`. The attempt stays open,
-    /// but is returned only once.
-    mutating func markLate(at instant: Instant) -> Dial? {
-        guard let lateAt, lateAt <= instant else { return nil }
-        self.lateAt = nil
-        return open.last
+    /// Allows a new connection attempt if the newest one has exceeded the connect timeout at `instant`.
+    mutating func markLate(at instant: Instant) {
+        if let lateAt, lateAt <= instant { self.lateAt = nil }
+    }
+
+    /// Returns a connection attempt that has timed out at `instant`. The attempt stays open, but is returned only once.
+    mutating func markTimedOut(at instant: Instant) -> Dial? {
+        guard let index = open.firstIndex(where: { $0.timeoutAt ?? .distantFuture <= instant }) else { return nil }
+        open[index].timeoutAt = nil
+        return open[index]
     }
 
     /// Cancels the oldest connection attempt. Call this when ``expiry(_:)`` is reached.

@@ -38,7 +38,7 @@ struct Listener: Sendable {
     func deadline(_ policy: Policy) -> Instant {
         switch state {
         case .idle: .distantFuture
-        case .connecting: dialer.lateAt ?? dialer.expiry(policy)
+        case .connecting: dialer.timeoutAt ?? dialer.expiry(policy)
         case .ready: deniedUntil ?? .distantFuture
         case .backingOff: dialer.retryAt
         }
@@ -52,7 +52,7 @@ struct Listener: Sendable {
             // permission in the meantime.
             deniedUntil = nil
             batch.post(.listening, of: node)
-        } else if dialer.markLate(at: batch.now) != nil {
+        } else if dialer.markTimedOut(at: batch.now) != nil {
             recordFailure(&batch)
         } else {
             stop(&batch)

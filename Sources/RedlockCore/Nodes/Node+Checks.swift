@@ -186,7 +186,8 @@ extension Node {
         let overdueAt = max(
             inFlight.waitingSince + policy.dialSpacing, min(inFlight.waitingSince + inFlight.usualDelay(policy), latest)
         )
-        return min(forReplacement, trust.primaryCheck.due(overdueAt: overdueAt, policy: policy))
+        let forCheck = trust.primaryCheck.due(overdueAt: overdueAt, openDial: dialer.latestStart, policy: policy)
+        return min(forReplacement, forCheck)
     }
 
     private mutating func confirmIfDue(_ batch: inout Batch) {

@@ -3,7 +3,7 @@
 ///     idle ──▶ starting ─────── a dial answers ──────▶ connected
 ///                 │                                     ▲    │
 ///                 │ the first dial       a dial answers │    │ reset, silent, replaced,
-///                 │ fails or is late                    │    ▼ or no longer the primary
+///                 │ fails or times out                  │    ▼ or no longer the primary
 ///                 └──────────────────────────────────▶ disconnected
 ///
 /// A *dial* is an attempt to connect. A shutdown closes the connection and cancels the dials, and the node gets no
@@ -61,6 +61,8 @@ struct Node: Sendable {
         limit = InFlightLimit(policy.inFlightLimit)
         listener = Listener(node: index)
     }
+
+    private var isIdle: Bool { if case .idle = state { true } else { false } }
 
     var isConnected: Bool { if case .connected = state { true } else { false } }
 
@@ -146,7 +148,7 @@ extension Node {
             let outageStart = connection.unconfirmedSince ?? inFlight.outageStart(context.policy)
             // A ``PrimaryCheck`` may be slow to connect to a SQL server. If commands have waited longer than
             // `connectTimeout`, report a temporary outage. Requests then keep waiting instead of failing.
-            let primaryCheckEnd = queued.since + context.policy.connectTimeout < now ? dialer.lateAt : nil
+            let primaryCheckEnd = queued.since + context.policy.connectTimeout < now ? dialer.timeoutAt : nil
             let end = outageStart.map { $0 + context.policy.outageWindow } ?? primaryCheckEnd
             guard inFlight.isStalled else { return result(.ready, expectedBy: end) }
             let isSilent = inFlight.silentSince + context.policy.lateReplyTimeout <= context.now
@@ -170,7 +172,7 @@ extension Node {
 extension Node {
     /// Starts the first connection attempt, if the node is idle.
     mutating func start(_ batch: inout Batch) {
-        guard case .idle = state else { return }
+        guard isIdle else { return }
         state = .starting(until: batch.now + batch.policy.dialTimeout(of: index))
         dialer.dial(&batch)
     }
@@ -214,7 +216,7 @@ extension Node {
 
     /// Handles a connection attempt that has exceeded its timeout. The attempt continues in the background. Meanwhile
     /// it counts as failed, unless the node is known to be slow to connect.
-    private mutating func handleLate(_ dial: Dial, into batch: inout Batch) {
+    private mutating func handleTimeout(of dial: Dial, into batch: inout Batch) {
         guard !dialer.isSlow else {
             trust.primaryCheck.recordDial(at: dial.startedAt)
             return fail(queued.markLate(), with: .timedOut, into: &batch)
@@ -232,8 +234,8 @@ extension Node {
         dialer.backOff(from: dial.startedAt, at: &batch.context)
         // Let requests wait for this node only if it is likely to come up soon: it has answered before, is starting up,
         // or is slow to connect.
-        let isLate = dial.startedAt + batch.policy.dialTimeout(of: index) <= batch.now
-        let isExpected = trust.lossTracker.seen != nil || kind == .notReady || isLate
+        let hasTimedOut = dial.startedAt + batch.policy.dialTimeout(of: index) <= batch.now
+        let isExpected = trust.lossTracker.seen != nil || kind == .notReady || hasTimedOut
         let end = downtime?.expectedBack ?? dial.startedAt + batch.policy.outageWindow
         becomeDisconnected(reason: reason, kind: kind, expectedBack: isExpected ? end : batch.now, into: &batch)
     }
@@ -312,7 +314,7 @@ extension Node {
     /// - Parameter isHolding: Whether this client holds a lease. If so, the server is checked periodically, even while
     ///   no lock commands are sent.
     func deadline(isHolding: Bool, policy: Policy) -> Instant {
-        let ofDials = min(dialer.lateAt ?? .distantFuture, dialer.expiry(policy))
+        let ofDials = min(min(dialer.lateAt ?? .distantFuture, dialer.timeoutAt ?? .distantFuture), dialer.expiry(policy))
         let inAnyState = min(ofDials, min(trust.deadline, outbox.unreplicatedUntil ?? .distantFuture))
         switch state {
         case .idle: return .distantFuture
@@ -332,13 +334,14 @@ extension Node {
     mutating func handleNextDue(isHolding: Bool, receivedUntil: Instant, into batch: inout Batch) -> Bool {
         if let end = outbox.unreplicatedUntil, end <= batch.now { outbox.unreplicatedUntil = nil }
         if trust.endQuarantineIfOver(at: batch.now) { batch.report(.quarantineOver(node: index)) }
-        if let dial = dialer.markLate(at: receivedUntil) {
-            handleLate(dial, into: &batch)
+        dialer.markLate(at: receivedUntil)
+        if let dial = dialer.markTimedOut(at: receivedUntil) {
+            handleTimeout(of: dial, into: &batch)
         } else if dialer.expiry(batch.policy) <= receivedUntil {
             dialer.endOldest(&batch)
         } else if isConnected {
             return handleConnectionTimer(isHolding: isHolding, receivedUntil: receivedUntil, into: &batch)
-        } else if downtime != nil, dialer.lateAt == nil, dialer.retryAt <= batch.now {
+        } else if !isIdle, dialer.lateAt == nil, dialer.retryAt <= batch.now {
             dialer.dial(&batch)
         } else {
             return false

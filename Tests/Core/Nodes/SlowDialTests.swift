@@ -10,22 +10,50 @@ struct SlowDialTests {
         RedlockCoreTests.play(nodes: stores.count, stores: stores, connected: false, checks: .scripted, script: script)
     }
 
-    private func handshake(_ script: Script, lookupTime: Nanoseconds) -> Handshake? {
-        guard case .server(var serverInfo) = script.handshake(of: 0) else { return nil }
+    private func handshake(_ script: Script, lookupTime: Nanoseconds) -> Handshake {
+        guard case .server(var serverInfo) = script.handshake(of: 0) else { return .unfit("no server") }
         serverInfo.replicas = .lagging
         serverInfo.lookupTime = lookupTime
         return .server(serverInfo)
     }
 
-    @Test("A dial gets 10 s on SQL, and the connect timeout on Redis and etcd, also in one list")
+    @Test("On every store, a fresh dial begins every 2 s. The first one fails after 2 s, but on SQL after 10 s")
     func timeouts() {
         play(on: [.redis, .etcd, .postgreSQL, .mariaDB]) { script in
-            script.advance(by: .seconds(2))
-            #expect((0..<4).map(script.dials) == [2, 2, 1, 1])
-            script.advance(by: .milliseconds(7_999))
-            #expect((2..<4).map(script.dials) == [1, 1])
+            func failed() -> [Int] {
+                script.reports.compactMap { if case .disconnected(let node, _, _) = $0 { node } else { nil } }
+            }
+            script.advance(by: .milliseconds(1_999))
+            #expect((0..<4).map(script.dials) == [1, 1, 1, 1] && failed() == [])
             script.advance(by: .milliseconds(1))
-            #expect((2..<4).map(script.dials) == [2, 2])
+            #expect((0..<4).map(script.dials) == [2, 2, 2, 2] && failed() == [0, 1])
+            script.advance(by: .milliseconds(7_999))
+            #expect((0..<4).map(script.dials) == [5, 5, 5, 5] && failed() == [0, 1])
+            script.advance(by: .milliseconds(1))
+            #expect(failed() == [0, 1, 2, 3])
+        }
+    }
+
+    @Test("A holder dials a silent SQL server every 2 s", arguments: [Capabilities.postgreSQL, .mariaDB])
+    func silentServer(store: Capabilities) {
+        play(on: [store]) { script in
+            script.acquire(ttl: .seconds(30))
+            script.run(for: .seconds(1))
+            script.advance(by: .seconds(7))
+            #expect(script.openDials(0).count == 3)
+        }
+    }
+
+    @Test("A slow login to a SQL server that answers its probes is not repeated")
+    func slowRegularDial() {
+        play { script in
+            script.acquire(ttl: .seconds(30))
+            script.run(for: .seconds(15))
+            for _ in 1...90 {
+                script.advance(by: .milliseconds(100))
+                script.serve(0)
+            }
+            #expect(script.openDials(0).count == 1)
         }
     }
 
@@ -33,7 +61,7 @@ struct SlowDialTests {
     func lookupTime(seconds: Int64) {
         play { script in
             script.advance(by: .seconds(5))
-            script.connected(0, handshake(script, lookupTime: .seconds(seconds)))
+            script.handle(.connected(node: 0, script.openDials(0)[0], handshake(script, lookupTime: .seconds(seconds))))
             let lock = script.acquire()
             script.serve(0)
             #expect(script.wasGranted(lock) == (seconds == 5))
@@ -53,7 +81,7 @@ struct SlowDialTests {
             }
             #expect(script.takeAnswers() == [])
             let handshake = handshake(script, lookupTime: .seconds(5))
-            if isPrimaryCheck { script.answerPrimaryCheck(0, handshake) } else { script.connected(0, handshake) }
+            script.handle(.connected(node: 0, script.openDials(0)[0], handshake))
             script.run(for: .seconds(1))
             #expect(script.wasGranted(lock))
         }

@@ -46,12 +46,15 @@ struct PrimaryCheck: Sendable {
     /// The basic interval is half of ``QuarantineTimes/reaction``, which leaves a holder the other half to restore its
     /// key after a failover. A longer interval applies while replies on the open connection confirm the primary.
     ///
-    /// - Parameter overdueAt: The time from which a silent server is assumed to hang, so the basic interval applies. It
-    ///   must not depend on the node timeout, or a long timeout could make a holder restore its key too late.
-    func due(overdueAt: Instant, policy: Policy) -> Instant {
+    /// - Parameters:
+    ///   - overdueAt: The time from which a silent server is assumed to hang, so the basic interval applies. It must not
+    ///     depend on the node timeout, or a long timeout could make a holder restore its key too late.
+    ///   - openDial: The start of the newest connection attempt that is still open. The longer interval also counts
+    ///     from there, so that a slow login to a healthy server is not repeated.
+    func due(overdueAt: Instant, openDial: Instant, policy: Policy) -> Instant {
         let withoutEvidence = max(reachedAt + policy.times.reaction / 2, triedAt + policy.dialSpacing)
         guard hasEvidence else { return withoutEvidence }
-        return min(triedAt + Limits.dialIntervalWithEvidence, max(overdueAt, withoutEvidence))
+        return min(max(triedAt, openDial) + Limits.dialIntervalWithEvidence, max(overdueAt, withoutEvidence))
     }
 
     /// Returns the time, `instant` or later, at which to confirm the primary with a new connection. Returns the distant
