@@ -28,7 +28,7 @@ package final class MarkerEditor {
             switch handshake.primary {
             case .failure(let error): throw Failure(description: error.text)
             case .success(let serverInfo) where serverInfo.clock == nil:
-                throw Failure(description: serverInfo.hidden ?? "the data-loss marker cannot be read")
+                throw Failure(description: serverInfo.clockProblem ?? "the data-loss marker cannot be read")
             case .success(let serverInfo): self.serverInfo = serverInfo
             }
         } catch {

@@ -55,8 +55,7 @@ package enum ServerInfoReader {
             if let cause = transientCause(of: text), command == "INFO" || cause != .other {
                 throw NotReady(cause: cause, reason: "\(command): \(text)")
             }
-            serverInfo.hidden = serverInfo.hidden ?? "\(command): \(text)"
-            if command == "INFO", text.hasPrefix("NOPERM") { serverInfo.missingPermission = "+info" }
+            if command != "INFO" { serverInfo.clockProblem = serverInfo.clockProblem ?? "\(command): \(text)" }
         }
         if let wall = Answer([replies[2]], to: .clock).wallClock {
             if case .text(let text) = replies[markerReply] {
@@ -66,6 +65,7 @@ package enum ServerInfoReader {
             if case .null = replies[markerReply] { serverInfo.clock = wall }
         }
         readIdentity(info, into: &serverInfo)
+        if serverInfo.incarnation == nil { serverInfo.identityProblem = identityProblem(replies[0]) }
         serverInfo.replicas = replicas(info)
         if let policy = info["maxmemory_policy"], policy != "noeviction", info["maxmemory"] != "0" {
             serverInfo.evictionPolicy = InfoText.printable(policy)
@@ -103,13 +103,10 @@ extension ServerInfoReader {
 extension ServerInfoReader {
     private static func readIdentity(_ info: InfoText, into serverInfo: inout ServerInfo) {
         serverInfo.isReplica = info["role"] == "slave" || info["role"] == "replica"
-        let hasRole = serverInfo.isReplica || info["role"] == "master"
-        serverInfo.name = word(info["run_id"])
+        // Dragonfly has no `run_id`, but draws a new `master_replid` at each start.
+        serverInfo.name = word(info["run_id"]) ?? word(info["master_replid"])
         serverInfo.uptime = info["uptime_in_seconds"].flatMap { Int32($0) }.map { .seconds(Int64($0)) }
-        guard let process = serverInfo.name, hasRole else {
-            serverInfo.hidden = serverInfo.hidden ?? "INFO lacks \(hasRole ? "run_id" : "role")"
-            return
-        }
+        guard let process = serverInfo.name else { return }
         // Build the server's incarnation ID, which must change at every restart and every promotion. `run_id` changes
         // only at a restart. So combine it with `master_replid2`, which changes at a promotion: it is set to the former
         // primary's replication ID.
@@ -120,6 +117,12 @@ extension ServerInfoReader {
             $0.hasPrefix("\(process)/") ? $0 : nil
         }
         serverInfo.incarnation = former.map { "\(process)/\($0)" } ?? recorded ?? process
+    }
+
+    /// Explains why a reply to INFO does not identify the server.
+    private static func identityProblem(_ reply: Reply) -> String {
+        guard case .error(let text) = reply else { return "INFO has neither run_id nor master_replid" }
+        return text.hasPrefix("NOPERM") ? "this user may not run INFO; add +info to its ACL" : "INFO: \(text)"
     }
 
     /// Counts the replicas that INFO lists as `online`. A replica is `following` if its lag is at most 1 s, and

@@ -24,8 +24,7 @@ extension Cluster {
         switch defect {
         case .noRunID:
             serverInfo = ServerInfo(isReplica: serverInfo.isReplica, clock: serverInfo.clock, marker: serverInfo.marker)
-        case .unknownRole:
-            serverInfo = ServerInfo(name: serverInfo.name, clock: serverInfo.clock, marker: serverInfo.marker)
+        case .unknownRole: serverInfo.isReplica = false
         case .changingRunID:
             serverInfo.name? += "~\(nodes[node].wrongHandshakes)"
             serverInfo.incarnation? += "~\(nodes[node].wrongHandshakes)"

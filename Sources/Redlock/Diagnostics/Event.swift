@@ -110,8 +110,8 @@ extension Redlock {
             /// Two nodes in the list are the same server, so this node's vote does not count. ``Event/reason`` names
             /// the other node. Not reported again while the two nodes share that server.
             public static let sameServer = Kind(rawValue: "sameServer")
-            /// The client could not check a node's identity or its clock. ``Event/reason`` names the check and the
-            /// cause. Locking continues without that check. Reported once for each of the two checks on a node.
+            /// The client could not check a node's data-loss marker or its clock. ``Event/reason`` names the check and
+            /// the cause. Locking continues without that check. Reported once for each of the two checks on a node.
             public static let nodeUnverified = Kind(rawValue: "nodeUnverified")
             /// A node has a memory limit and evicts keys, including locks. ``Event/reason`` names the policy. Reported
             /// once for each node.

@@ -38,11 +38,13 @@ extension NodeFindings {
         guard expected.policy.quarantines, server.isReplica != true, server.mode != .sentinel else {
             return []
         }
-        if let permission = server.missingPermission {
+        if let problem = server.identityProblem {
             return [
                 Finding(
-                    .problem, code: .unidentified, seen: "this user cannot detect restarts and failovers",
-                    risk: "Clients will not use this node.", change: "Add \(permission) to the user's ACL.",
+                    .problem, code: .unidentified, seen: "clients cannot detect restarts and failovers (\(problem))",
+                    risk: "Clients will not use this node.",
+                    change: "Allow INFO, or connect directly to the server if this is a proxy. "
+                        + "To accept the risk of two holders instead, set --quarantine off in all clients.",
                     costsVote: true)
             ]
         }
@@ -65,14 +67,12 @@ extension NodeFindings {
                         ? "Nothing. The quarantine ends by itself."
                         : "To begin the quarantine now, take any lock on these nodes: redlock run any -- true"))
         }
-        if let hidden = server.hidden {
+        if let problem = server.clockProblem {
             findings.append(
                 Finding(
                     .unknown, code: .unidentified,
-                    seen: "the server hides information that the quarantine needs (\(hidden))",
-                    risk:
-                        "Without run_id and role, clients cannot detect a failover or a restart that loses locks but keeps the key \(DataLossMarker.name). "
-                        + "Without TIME or the key \(DataLossMarker.name), each process may wait for a whole quarantine.",
+                    seen: "the server hides information that the quarantine needs (\(problem))",
+                    risk: "Each new process waits for a quarantine, and a flush may go unnoticed.",
                     change:
                         "Grant the missing permissions, and check --key-prefix. If this is a proxy, connect directly to the server."
                 )

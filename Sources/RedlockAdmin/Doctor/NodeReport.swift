@@ -144,9 +144,9 @@ package struct ServerReport: Sendable {
     /// After a data loss, the node first grants nothing (quarantine). Then its grant counts only if all nodes grant the
     /// lock (recovery).
     package var quarantine: Quarantine?
-    /// A missing permission that clients need to detect server restarts, if any. Without it, clients refuse to use the
-    /// node, unless their quarantine is off.
-    package var missingPermission: String?
+    /// The reason why clients cannot identify the server, if any. They then refuse to use the node, unless their
+    /// quarantine is off.
+    package var identityProblem: String?
     /// Whether the server has a valid ``DataLossMarker``, the key in which clients record the server's last data loss.
     /// If not, a quarantine begins when the first client connects. A marker becomes invalid when the server may have
     /// lost writes (see ``ServerInfo/incarnation``).
@@ -155,8 +155,8 @@ package struct ServerReport: Sendable {
     package var quarantineLeft = Nanoseconds.zero
     /// The details of the TLS connection; nil for a connection without TLS.
     package var security: Security?
-    /// A message that says which ``ServerInfo`` fields clients cannot read from this server, and why.
-    package var hidden: String?
+    /// The reason why clients cannot read the server's clock or its ``DataLossMarker``, if any.
+    package var clockProblem: String?
 
     package init() {}
 

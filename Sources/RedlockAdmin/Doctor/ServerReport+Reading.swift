@@ -42,7 +42,7 @@ extension ServerReport {
         // omit both, and report a fake count.
         hidesReplicas = replicas == nil || info["master_replid"] == nil && info["slave0"] == nil
         needsReplicas = info["min_slaves_good_slaves"] != nil
-        runID = info["run_id"].map { InfoText.printable($0) }
+        runID = (info["run_id"] ?? info["master_replid"]).map { InfoText.printable($0) }
         uptime = info.number("uptime_in_seconds").flatMap {
             (0...Self.longestUptimeSeconds).contains($0) ? .seconds($0) : nil
         }
@@ -65,9 +65,9 @@ extension ServerReport {
     mutating func check(_ serverInfo: ServerInfo, at now: Instant, policy: Policy) {
         quarantine = Quarantine.atFirstSight(of: serverInfo, at: now, policy: policy)
         if let quarantine { quarantineLeft = quarantine.until - now }
-        hidden = serverInfo.hidden
+        clockProblem = serverInfo.clockProblem
         hasMarker = serverInfo.ownMarker != nil
-        missingPermission = serverInfo.missingPermission
+        identityProblem = serverInfo.identityProblem
     }
 
     /// Determines whether a password is needed to acquire and delete locks. Returns nil if that is unknown.

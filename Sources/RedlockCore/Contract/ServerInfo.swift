@@ -5,7 +5,7 @@ package struct ServerInfo: Hashable, Sendable {
     /// The server's identity. Nodes whose servers report the same name share a single vote.
     package var name: String?
     /// An identifier that changes whenever the server may have lost writes. On Redis it changes at a restart and at a
-    /// promotion.
+    /// promotion. A server without one is used only if the quarantine is off.
     package var incarnation: String?
     /// The time since the server's process started, accurate to 1 s.
     package var uptime: Nanoseconds?
@@ -23,11 +23,10 @@ package struct ServerInfo: Hashable, Sendable {
     /// The duration of the DNS lookup for this connection. ``PrimaryCheck`` treats the end of the lookup as the time at
     /// which the node's address led to this server.
     package var lookupTime = Nanoseconds.zero
-    /// A human-readable description of the information that the server did not provide, with the reason.
-    package var hidden: String?
-    /// The permission, such as `+info`, that the user needs in order to read the ``incarnation``; nil if none is
-    /// missing.
-    package var missingPermission: String?
+    /// The reason why the server reports no ``incarnation``, with advice if there is any.
+    package var identityProblem: String?
+    /// The reason why the server reports no ``clock``.
+    package var clockProblem: String?
     /// The policy by which the server evicts keys when its memory is full; nil if it evicts none.
     package var evictionPolicy: String?
     /// Remarks for `redlock doctor` to display. No decision depends on them.
@@ -98,5 +97,14 @@ package enum Handshake: Hashable, Sendable {
         case .server(let info): info.isReplica ? .failure(NodeError(.replica, Self.replica)) : .success(info)
         case .unfit(let reason): .failure(NodeError(.other, reason))
         }
+    }
+
+    /// Like ``primary``, but also rejects a server that does not identify itself, unless the quarantine is off. Such a
+    /// server could restart unnoticed, and grant a lock that is still held.
+    func primary(under policy: Policy) -> Result<ServerInfo, NodeError> {
+        guard case .success(let info) = primary, info.incarnation == nil, policy.quarantines else { return primary }
+        let problem = info.identityProblem ?? "the server does not identify itself"
+        let optOut = "to accept the risk of two holders, set `quarantine: .off` or --quarantine off"
+        return .failure(NodeError(.denied, "cannot detect restarts and failovers (\(problem)); \(optOut)"))
     }
 }

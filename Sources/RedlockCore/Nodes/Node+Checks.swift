@@ -200,8 +200,7 @@ extension Node {
         guard let seen = trust.lossTracker.seen else { return }
         // On PostgreSQL, the new connection does not read the data-loss marker, so `isUnchanged` may mistake a copy of
         // the server for the original. Compare the server names too.
-        let isSameProcess = info.name == nil || seen.name == nil || info.name == seen.name
-        guard isSameProcess, trust.lossTracker.isUnchanged(info) else {
+        guard info.name == seen.name, trust.lossTracker.isUnchanged(info) else {
             // If another server has taken over, invalidate the data-loss marker on the old server, which will miss all
             // locks granted from now on. If the old server ever becomes the primary again, clients see the invalid
             // marker and treat the server as having lost data.

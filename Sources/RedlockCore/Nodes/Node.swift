@@ -183,7 +183,7 @@ extension Node {
         guard let dial = dialer.take(id, at: batch.context) else {
             return listener.handleHandshake(on: id, into: &batch)
         }
-        switch handshake.primary {
+        switch handshake.primary(under: batch.policy) {
         case .failure(let error):
             handleFailure(
                 of: dial, reason: error.text, kind: error.kind == .replica ? .turnedAway : .denied, into: &batch)
@@ -194,12 +194,7 @@ extension Node {
             let canSelect = !isConnected || batch.policy.stores[index].canSelectAnyDial
             if isConnected { confirmOrDisconnect(by: dial, info: info, into: &batch) }
             // If the new connection will not be used for commands, `endDial` below closes it.
-            guard canSelect, !isConnected else { break }
-            guard let permission = info.missingPermission, batch.policy.quarantines else {
-                return select(dial, info: info, into: &batch)
-            }
-            let reason = "this user cannot detect restarts and failovers; add \(permission) to its ACL"
-            handleFailure(of: dial, reason: reason, kind: .denied, into: &batch)
+            if canSelect, !isConnected { return select(dial, info: info, into: &batch) }
         }
         batch.directives.append(.endDial(node: index, id))
     }

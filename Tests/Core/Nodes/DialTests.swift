@@ -87,11 +87,11 @@ struct DialTests {
     }
 
     @Test(
-        "A dial replaces the connection if it shows another name or marker. A name that was hidden is no difference",
+        "A dial replaces the connection if it shows another name or marker, but not if it shows no identity",
         arguments: [
             (ServerInfo("a"), ServerInfo(name: "copy", incarnation: "a"), true),
             (ServerInfo("a"), ServerInfo(name: "a", incarnation: "a", clock: .zero), true),
-            (ServerInfo(clock: .zero, marker: "a 1 empty 0"), ServerInfo("a"), false),
+            (ServerInfo("a"), ServerInfo(), false),
         ])
     func otherServer(first: ServerInfo, second: ServerInfo, isReplaced: Bool) {
         play(nodes: 1, connected: false, checks: .scripted) { script in

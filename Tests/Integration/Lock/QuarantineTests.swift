@@ -99,12 +99,13 @@ struct QuarantineTests {
         await redlock.shutdown()
     }
 
-    /// Slow: it waits for a quarantine.
-    @Test("A server without INFO votes after one quarantine, and the doctor reports the missing command")
+    @Test("A server without INFO is refused, unless the quarantine is off, and the doctor agrees")
     func unidentified() async throws {
         let cluster = try await startCluster(nodes: 1, options: ["--rename-command", "INFO", ""], isInitialized: false)
-        try await cluster.expect("$R run -n r -- true", saying: "restarts and failovers may go unnoticed")
-        try await cluster.expect("$R doctor $LOOK", exits: 1, saying: "unknown command")
+        try await cluster.expect("$RUN r -- true", exits: 69, saying: "unknown command", "--quarantine off")
+        try await cluster.expect("$R doctor $LOOK", exits: 69, saying: "unknown command", "--quarantine off")
+        try await cluster.expect("$RUN --quarantine off r -- true")
+        try await cluster.expect("$R doctor $LOOK --quarantine off", exits: 1)
     }
 
     @Test("A user who may not run INFO is refused, unless the quarantine is off, and the advice helps")

@@ -64,15 +64,15 @@ struct ServerInfoReaderTests {
     }
 
     @Test(
-        "A server without a usable run ID or role has no identity, but its data-loss marker is still read",
+        "A server is identified by its run ID, or else by its replication ID, whatever its role",
         arguments: [
-            ("role:master", "run_id"), ("run_id:\r\nrole:master", "run_id"), ("run_id:a b\r\nrole:master", "run_id"),
-            ("run_id:\u{1b}[2J\r\nrole:master", "run_id"), ("run_id:a", "role"), ("run_id:a\r\nrole:king", "role"),
+            ("run_id:a\r\nmaster_replid:b", "a"), ("run_id:a\r\nrole:king", "a"), ("role:master\r\nmaster_replid:b", "b"),
+            ("role:master", nil), ("run_id:", nil), ("run_id:a b", nil), ("run_id:\u{1b}[2J\r\nmaster_replid:", nil),
         ])
-    func unidentified(info: String, lacking: String) throws {
-        let serverInfo = try serverInfo(info + "\r\nuptime_in_seconds:18\r\n", marker: .text("unknown 1 empty 0"))
-        #expect(serverInfo.incarnation == nil && serverInfo.ownMarker != nil)
-        #expect(serverInfo.hidden == "INFO lacks \(lacking)")
+    func identity(info: String, expected: String?) throws {
+        let serverInfo = try serverInfo(info + "\r\n")
+        #expect(serverInfo.name == expected && serverInfo.incarnation == expected)
+        #expect(serverInfo.identityProblem == (expected == nil ? "INFO has neither run_id nor master_replid" : nil))
     }
 
     @Test(
@@ -80,7 +80,8 @@ struct ServerInfoReaderTests {
         arguments: ["NOPERM no permissions", "ERR unknown command", "NOAUTH Authentication required.", "FORBIDDEN"])
     func denied(error: String) throws {
         let blind = try ServerInfoReader.handshake(Array(repeating: .error(error), count: 7)).primary.get()
-        #expect(blind.hidden == "INFO: \(error)" && blind.name == nil)
+        #expect(blind.name == nil && blind.clockProblem == "TIME: \(error)")
+        #expect(blind.identityProblem?.contains(error.hasPrefix("NOPERM") ? "add +info" : error) == true)
         #expect(try serverInfo(Self.primary, time: .error(error), marker: .text("a 1 empty 0")).ownMarker == nil)
         #expect(try serverInfo(Self.primary, marker: .error(error)).clock == nil)
     }

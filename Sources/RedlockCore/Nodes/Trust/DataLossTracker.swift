@@ -73,19 +73,11 @@ struct DataLossTracker: Sendable {
             .dataLoss(loss.cause), since: loss.noticedAt, until: loss.quarantineEnd(for: workload, policy: policy))
     }
 
-    /// Whether `info` shows the same server as last time, with no data lost since then. Also true if `info` has too
-    /// little detail to show a change.
+    /// Whether `info` shows the same server as last time, with no data lost since then.
     func isUnchanged(_ info: ServerInfo) -> Bool {
-        guard let seen else { return false }
-        if let now = info.incarnation, let before = seen.incarnation, now != before { return false }
+        guard let seen, info.incarnation == seen.incarnation else { return false }
         guard let id = seen.ownMarker?.id, info.clock != nil else { return true }
         return info.ownMarker?.id == id
-    }
-
-    /// Whether `info` has enough detail to reveal a change of server. If not, the caller must assume a change at every
-    /// handshake, because a new connection may reach any server.
-    private func canShowChange(_ info: ServerInfo) -> Bool {
-        (info.incarnation != nil && seen?.incarnation != nil) || (info.clock != nil && seen?.ownMarker != nil)
     }
 
     /// Checks the server info for signs of a data loss.
@@ -95,7 +87,8 @@ struct DataLossTracker: Sendable {
     mutating func observe(
         _ info: ServerInfo, isHandshake: Bool, askedAt: Instant, lastContact: Instant, at context: borrowing Context
     ) -> DataLossMarker? {
-        let isNew = !isUnchanged(info) || (isHandshake && !canShowChange(info))
+        // If the server does not identify itself, a new connection may have reached any server.
+        let isNew = !isUnchanged(info) || (isHandshake && info.incarnation == nil)
         let before = exchange(&seen, with: info)
         if isNew, before != nil { changeSeenAt = context.now }
         guard context.policy.quarantines else { return nil }

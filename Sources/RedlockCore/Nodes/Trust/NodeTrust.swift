@@ -118,17 +118,16 @@ struct NodeTrust: Sendable {
         let marker = lossTracker.observe(
             info, isHandshake: isHandshake, askedAt: askedAt, lastContact: primaryCheck.reachedAt, at: batch.context)
         if lossTracker.loss != before.loss { beginQuarantine(after: before, into: &batch) }
-        if let incarnation = info.incarnation, let earlier = before.seen?.incarnation, incarnation != earlier {
+        if let earlier = before.seen, info.incarnation != earlier.incarnation {
             primaryCheck.observeNewServer(uptime: info.uptime, at: batch.now)
         }
         primaryCheck.observe(info, askedAt: askedAt)
         if let policy = info.evictionPolicy {
             warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)
         }
-        if let reason = info.hidden, batch.context.policy.quarantines {
-            warn(
-                .serverInfo, report: .unverified(node: node, "restarts and failovers may go unnoticed (\(reason))"),
-                into: &batch)
+        if let reason = info.clockProblem, batch.context.policy.quarantines {
+            let cost = "each new process waits for a quarantine, and a flush may go unnoticed"
+            warn(.serverInfo, report: .unverified(node: node, "\(cost) (\(reason))"), into: &batch)
         }
         guard var marker else { return nil }
         marker.id = batch.context.random()

@@ -163,10 +163,10 @@ final class NodeTrustTests {
         #expect((trust.clock.due == .distantPast) == (server == "b" && quarantines))
     }
 
-    @Test("Hidden server info is reported only if the quarantine needs it", arguments: [false, true])
+    @Test("A hidden data-loss marker is reported only if the quarantine needs it", arguments: [false, true])
     func hidden(quarantines: Bool) {
         settings.quarantines = quarantines
-        show("a", marker: marker(of: "a")) { $0.hidden = "no INFO" }
+        show("a", marker: marker(of: "a")) { $0.clockProblem = "no TIME" }
         #expect(reports.count == (quarantines ? 1 : 0))
     }
 

@@ -185,10 +185,9 @@ struct QuarantineTests {
 
     // MARK: What a client sees happen
 
-    @Test("Reconnecting to a server with the same data starts no quarantine", arguments: ["a", nil])
-    func reconnect(name: String?) {
+    @Test("Reconnecting to a server with the same data starts no quarantine")
+    func reconnect() {
         Self.play { script in
-            script[server: 0].name = name
             script.run(for: Self.length)
             script.disconnect(0)
             script.run(for: .seconds(1))
@@ -196,19 +195,19 @@ struct QuarantineTests {
         }
     }
 
-    @Test("A server that hides its run ID and data-loss marker is quarantined after each reconnect")
-    func blind() {
+    @Test("A server that hides its data-loss marker is quarantined at first, and not after a reconnect")
+    func hiddenMarker() {
         Self.play { script in
-            var serverInfo = ServerInfo()
-            serverInfo.hidden = "INFO: NOPERM"
-            for _ in 1...2 {
+            var serverInfo = ServerInfo(name: "a", incarnation: "a")
+            serverInfo.clockProblem = "TIME: NOPERM"
+            for length in [Self.length, .zero] {
                 while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
                 script.connected(0, .server(serverInfo))
-                #expect(script.quarantineLeft == Self.length)
+                #expect(script.quarantineLeft == length)
                 script.advance(by: Self.length)
                 script.disconnect(0)
             }
-            #expect(script.unverified == ["restarts and failovers may go unnoticed (INFO: NOPERM)"])
+            #expect(script.unverified.count == 1 && script.unverified[0].hasSuffix("unnoticed (TIME: NOPERM)"))
         }
     }
 
@@ -302,13 +301,20 @@ struct QuarantineTests {
         }
     }
 
-    @Test("A user who cannot detect restarts is denied, unless the quarantine is off", arguments: [false, true])
-    func missingPermission(quarantines: Bool) {
+    @Test("A server that does not identify itself is refused, unless the quarantine is off", arguments: [false, true])
+    func unidentified(quarantines: Bool) {
         Self.play({ $0.quarantines = quarantines }) { script in
-            var serverInfo = ServerInfo()
-            serverInfo.missingPermission = "+info"
-            script.connected(0, .server(serverInfo))
+            script.connected(0, .server(ServerInfo(clock: .zero, marker: "unknown 1 empty 0")))
             #expect(script.isUp(0) != quarantines && script.engine.nodes.denying(at: script.now).isEmpty != quarantines)
+        }
+    }
+
+    @Test("A server that stops identifying itself is disconnected before its next vote counts")
+    func identityWithdrawn() {
+        Self.play { script in
+            script.run(for: .seconds(1))
+            script[server: 0].name = nil
+            #expect(!script.isGranted() && !script.isUp(0))
         }
     }
 
