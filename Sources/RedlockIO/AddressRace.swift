@@ -3,7 +3,7 @@ internal import RedlockPlatform
 /// Connects to one of the IP addresses of a host name.
 ///
 /// The addresses may lead to different servers, so all clients must prefer the same one. But a dead address must not
-/// hide the others. The rule, from RFC 8305: *try the addresses in the resolver's order, and start the next attempt
+/// hide the others. The rule, from RFC 8305: *try the addresses in order (``AddressOrder``), and start the next attempt
 /// when the previous one has failed or has taken 250 ms. The first connection that is accepted wins.*
 ///
 /// The caller waits until one of the ``sockets`` is writable or ``nextStart`` is reached, and calls ``close()`` at the

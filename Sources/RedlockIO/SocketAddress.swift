@@ -23,6 +23,18 @@ package struct SocketAddress: Sendable {
         }
     }
 
+    /// The address to which a socket is connected; nil if it is not connected.
+    package init?(peerOf socket: Int32) {
+        var storage = sockaddr_storage()
+        var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
+        let peer = unsafe withUnsafeMutableBytes(of: &storage) { bytes in
+            let address = unsafe bytes.baseAddress!.assumingMemoryBound(to: sockaddr.self)
+            return unsafe getpeername(socket, address, &length) == 0 ? SocketAddress(address, length: length) : nil
+        }
+        guard let peer else { return nil }
+        self = peer
+    }
+
     /// Resolves a host to socket addresses. If `numeric` is true, accepts only IP addresses and never blocks. Otherwise
     /// blocks until the DNS lookup finishes.
     package static func resolve(host: String, port: UInt16, numeric: Bool) -> Result<[SocketAddress], ResolveError> {

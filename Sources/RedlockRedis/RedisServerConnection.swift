@@ -40,8 +40,8 @@ final class RedisServerConnection {
     private var spare: [Answer] = []
 
     init(
-        to address: NodeAddress, keys: KeySpace, by connectors: Connectors, identity: ClientIdentity,
-        checksMarker: Bool = false,
+        to address: NodeAddress, keys: KeySpace, by connectors: Connectors, order: AddressOrder,
+        identity: ClientIdentity, checksMarker: Bool = false,
         addressOfMember: ((NodeAddress.Endpoint) -> NodeAddress)? = nil, isListener: Bool = false,
         onFailedBatch: @escaping () -> Void = {},
         handler: @escaping (ConnectionEvent) -> Void
@@ -55,7 +55,7 @@ final class RedisServerConnection {
         self.handler = handler
         formatter = CommandFormatter(label: identity.label, keys: keys)
         markerRead = checksMarker ? formatter.format(["GET"].words + [keys.marker]) : nil
-        socket = RedisSocket(to: address, by: connectors)
+        socket = RedisSocket(to: address, by: connectors, order: order)
         if keys.isOnCluster, let addressOfMember {
             redirects = Redirects(from: socket, at: address.endpoint, by: connectors, addressOfMember: addressOfMember)
         } else {

@@ -24,6 +24,7 @@ final class RedisSocket {
     private let loop: EventLoop
     private let connectors: Connectors
     private let connector: Connector
+    private let order: AddressOrder
     /// The TLS layer. It is nil if the node does not use TLS, or if the socket is not connected yet.
     private var security: (any TransportSecurity)?
     private let reader: ReplyReader
@@ -44,7 +45,11 @@ final class RedisSocket {
     private(set) var wasOpen = false
     private var hasReceived = false
 
-    init(to address: NodeAddress, by connectors: Connectors, expecting content: ReplyReader.Content = .answers) {
+    init(
+        to address: NodeAddress, by connectors: Connectors, order: AddressOrder = AddressOrder(),
+        expecting content: ReplyReader.Content = .answers
+    ) {
+        self.order = order
         self.connectors = connectors
         loop = connectors.loop
         connector = connectors.take(for: address)
@@ -67,7 +72,7 @@ final class RedisSocket {
         connector.resolver.resolve { [self] outcome in
             switch outcome {
             case .success(let addresses):
-                race = AddressRace(addresses)
+                race = AddressRace(order.arrange(addresses))
                 dialNextAddress()
             case .failure(let error): end(error.description)
             }
@@ -174,6 +179,7 @@ extension RedisSocket {
         guard race.finish(socket) else { return dialNextAddress() }
         endRace()
         descriptor = socket
+        order.recordConnection(socket)
         do throws(EventLoop.SystemError) {
             watch = try loop.watch(socket, interest: .read) { [self] in handleReadiness(writable: $0) }
         } catch {

@@ -14,6 +14,8 @@ package final class RedisTransport: Transport {
         let known: KnownServers
         var connections = ConnectionSet<RedisNodeConnection>()
         var listener: RedisServerConnection?
+        /// Separate from the order for commands, which would take a listener's dial in progress for a failure.
+        var listenerOrder = AddressOrder()
     }
 
     private var nodes: [Node]
@@ -67,8 +69,8 @@ package final class RedisTransport: Transport {
         let connection = RedisNodeConnection(to: nodes[node].address, keys: keys, known: known, for: purpose) {
             [self] server, keys, handler in
             RedisServerConnection(
-                to: signingIn(server, as: node), keys: keys, by: known.connectors, identity: identity,
-                checksMarker: checksMarker,
+                to: signingIn(server, as: node), keys: keys, by: known.connectors, order: known.addressOrder,
+                identity: identity, checksMarker: checksMarker,
                 addressOfMember: { [self] endpoint in
                     nodes[node].address.server(
                         endpoint, hostName: known.members.first { $0.endpoint == endpoint }?.hostName)
@@ -76,6 +78,7 @@ package final class RedisTransport: Transport {
         }
         nodes[node].connections.add(connection, as: id)
         connection.open { [self] event in
+            known.addressOrder.observe(event)
             scripts.observe(event, of: node)
             handler(event)
         }
@@ -110,8 +113,12 @@ package final class RedisTransport: Transport {
         let commands = nodes[node].connections.current?.serverConnection
         let server = signingIn(commands?.address ?? nodes[node].address, as: node)
         let listener = RedisServerConnection(
-            to: server, keys: commands?.keys ?? keys, by: nodes[node].known.connectors, identity: identity,
-            isListener: true, handler: handler)
+            to: server, keys: commands?.keys ?? keys, by: nodes[node].known.connectors,
+            order: nodes[node].listenerOrder, identity: identity, isListener: true,
+            handler: { [self] event in
+                nodes[node].listenerOrder.observe(event)
+                handler(event)
+            })
         nodes[node].listener = listener
         listener.open()
     }

@@ -28,22 +28,22 @@ final class SQLConnector<Handle> {
 
     private let loop: EventLoop
     private var running = 0
-    private let connect: @Sendable (NodeAddress) throws(DialFailure) -> Handle
+    private let connect: @Sendable (NodeAddress, AddressOrder) throws(DialFailure) -> Handle
 
-    init(loop: EventLoop, connect: @escaping @Sendable (NodeAddress) throws(DialFailure) -> Handle) {
+    init(loop: EventLoop, connect: @escaping @Sendable (NodeAddress, AddressOrder) throws(DialFailure) -> Handle) {
         self.loop = loop
         self.connect = connect
     }
 
     /// Starts to connect, and calls `answer` on the event loop even if the caller has given up. If the thread limit is
     /// reached, `answer` is called synchronously with a failure.
-    func dial(_ address: NodeAddress, _ answer: @escaping (Outcome) -> Void) {
+    func dial(_ address: NodeAddress, order: AddressOrder, _ answer: @escaping (Outcome) -> Void) {
         guard running < Self.threads else {
             return answer(.failure(DialFailure("\(running) earlier connection attempts are still pending")))
         }
         running += 1
         BlockingWork(loop: loop).run(
-            { [connect] in Outcome { () throws(DialFailure) in try connect(address) } },
+            { [connect] in Outcome { () throws(DialFailure) in try connect(address, order) } },
             or: { .failure(DialFailure($0)) },
             answer: { [self] in
                 running -= 1

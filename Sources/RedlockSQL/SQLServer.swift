@@ -30,26 +30,33 @@ struct SQLServer {
         self.address = address
         let name = name ?? "redlock"
         #if PostgreSQL
-        postgreSQL = SQLConnector(loop: loop) { address throws(DialFailure) in try .connect(to: address, name: name) }
+        postgreSQL = SQLConnector(loop: loop) { address, order throws(DialFailure) in
+            try .connect(to: address, name: name, order: order)
+        }
         #endif
         #if MySQL
-        mySQL = SQLConnector(loop: loop) { address throws(DialFailure) in try .connect(to: address, name: name) }
+        mySQL = SQLConnector(loop: loop) { address, order throws(DialFailure) in
+            try .connect(to: address, name: name, order: order)
+        }
         #endif
     }
 
     var store: Store { address.store }
 
-    func connection(_ loop: EventLoop, isForPrimaryCheck: Bool, _ handler: @escaping (SQLEvent) -> Void)
-        -> any SQLConnection
-    {
+    func connection(
+        _ loop: EventLoop, order: AddressOrder, isForPrimaryCheck: Bool, _ handler: @escaping (SQLEvent) -> Void
+    ) -> any SQLConnection {
         #if PostgreSQL
         if store == .postgreSQL {
             return PostgreSQLConnection(
-                to: address, by: postgreSQL, loop: loop, isForPrimaryCheck: isForPrimaryCheck, handler: handler)
+                to: address, by: postgreSQL, order: order, loop: loop, isForPrimaryCheck: isForPrimaryCheck,
+                handler: handler)
         }
         #endif
         #if MySQL
-        if store == .mariaDB { return MySQLConnection(to: address, by: mySQL, loop: loop, handler: handler) }
+        if store == .mariaDB {
+            return MySQLConnection(to: address, by: mySQL, order: order, loop: loop, handler: handler)
+        }
         #endif
         preconditionFailure("this build does not support the store")
     }

@@ -15,6 +15,9 @@ package final class SQLTransport: Transport {
         var server: SQLServer
         var connections = ConnectionSet<SQLNodeConnection>()
         var listener: SQLNodeConnection?
+        var commandOrder = AddressOrder()
+        /// Separate from the order for commands, which would take a listener's dial in progress for a failure.
+        var listenerOrder = AddressOrder()
         var subscriptions = 0
         /// Polls for releases over the `listener` connection, if that connection does not support subscriptions.
         var poller: SQLPoller?
@@ -46,13 +49,18 @@ package final class SQLTransport: Transport {
 
     // MARK: Opening and closing
 
+    /// Creates a connection that tries the node's addresses in this `order`.
     private func makeConnection(
-        to server: SQLServer, isForPrimaryCheck: Bool = false, _ handler: @escaping (ConnectionEvent) -> Void
-    )
-        -> SQLNodeConnection
-    {
-        SQLNodeConnection(
-            loop: loop, by: { server.connection(loop, isForPrimaryCheck: isForPrimaryCheck, $0) }, handler: handler)
+        to node: Int, order: WritableKeyPath<Node, AddressOrder>, isForPrimaryCheck: Bool = false,
+        _ handler: @escaping (ConnectionEvent) -> Void
+    ) -> SQLNodeConnection {
+        SQLNodeConnection(loop: loop) {
+            nodes[node].server.connection(
+                loop, order: nodes[node][keyPath: order], isForPrimaryCheck: isForPrimaryCheck, $0)
+        } handler: { [self] event in
+            nodes[node][keyPath: order].observe(event)
+            handler(event)
+        }
     }
 
     package func use(_ credentials: Secret, at node: Int) {
@@ -61,7 +69,7 @@ package final class SQLTransport: Transport {
 
     package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (ConnectionEvent) -> Void) {
         let connection = makeConnection(
-            to: nodes[node].server, isForPrimaryCheck: nodes[node].connections.current != nil, handler)
+            to: node, order: \.commandOrder, isForPrimaryCheck: nodes[node].connections.current != nil, handler)
         nodes[node].connections.add(connection, as: id)
         connection.open()
     }
@@ -75,7 +83,7 @@ package final class SQLTransport: Transport {
     package func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) {
         let canListen = nodes[node].connections.current?.canListen ?? nodes[node].server.store.capabilities.hasChannels
         let poller = canListen ? nil : SQLPoller(handler: handler)
-        let listener = makeConnection(to: nodes[node].server, poller?.handle ?? { handler($0.ofListener) })
+        let listener = makeConnection(to: node, order: \.listenerOrder, poller?.handle ?? { handler($0.ofListener) })
         nodes[node].listener = listener
         nodes[node].poller = poller
         nodes[node].subscriptions = 0

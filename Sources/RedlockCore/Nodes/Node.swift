@@ -309,7 +309,8 @@ extension Node {
     /// - Parameter isHolding: Whether this client holds a lease. If so, the server is checked periodically, even while
     ///   no lock commands are sent.
     func deadline(isHolding: Bool, policy: Policy) -> Instant {
-        let ofDials = min(min(dialer.lateAt ?? .distantFuture, dialer.timeoutAt ?? .distantFuture), dialer.expiry(policy))
+        let ofDials = min(
+            min(dialer.lateAt ?? .distantFuture, dialer.timeoutAt ?? .distantFuture), dialer.expiry(policy))
         let inAnyState = min(ofDials, min(trust.deadline, outbox.unreplicatedUntil ?? .distantFuture))
         switch state {
         case .idle: return .distantFuture

@@ -69,7 +69,8 @@ final class ClusterLookup: Lookup {
     }
 
     private func ask(_ member: NodeAddress, isOfURL: Bool) -> Query {
-        let query = Query([["CLUSTER", "SLOTS"].words, trial], at: member, by: known.connectors)
+        let order = isOfURL ? known.addressOrder : AddressOrder()
+        let query = Query([["CLUSTER", "SLOTS"].words, trial], at: member, by: known.connectors, order: order)
         unanswered += 1
         query.start { [self] replies in
             unanswered -= 1

@@ -9,6 +9,8 @@ final class KnownServers {
     static let lookupsPerSecond = 20
 
     let connectors: Connectors
+    /// The order of a name's addresses for the next command connection, and for its cluster lookup.
+    var addressOrder = AddressOrder()
     /// Whether the server of a single-server URL has turned out to be a cluster member. If so, the URL is treated as a
     /// cluster URL.
     var isCluster = false

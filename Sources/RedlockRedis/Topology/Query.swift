@@ -15,11 +15,14 @@ final class Query {
     private let socket: RedisSocket
     private let questions: [[[UInt8]]]
 
-    init(_ questions: [[[UInt8]]], at address: NodeAddress, by connectors: Connectors) {
+    init(
+        _ questions: [[[UInt8]]], at address: NodeAddress, by connectors: Connectors,
+        order: AddressOrder = AddressOrder()
+    ) {
         self.address = address
         self.connectors = connectors
         self.questions = questions
-        socket = RedisSocket(to: address, by: connectors, expecting: .keys)
+        socket = RedisSocket(to: address, by: connectors, order: order, expecting: .keys)
     }
 
     /// Connects, and sends this query's Redis commands (`questions`).

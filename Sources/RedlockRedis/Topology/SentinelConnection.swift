@@ -8,6 +8,8 @@ final class SentinelConnection {
     private var spare: Query?
     private var subscription: Query?
     private var isRetired = false
+    /// Never reset, so that each new connection for queries tries the name's next address. Any Sentinel will do.
+    private let addressOrder = AddressOrder()
 
     /// Sends the commands in `questions` to the Sentinel. Pass the same commands in each call, because a ``Query`` is
     /// reused and always sends its original commands. The caller has exclusive use of the returned query until
@@ -29,7 +31,7 @@ final class SentinelConnection {
             query.askAgain(answer: answer)
             return query
         }
-        let query = Query(questions, at: address, by: connectors)
+        let query = Query(questions, at: address, by: connectors, order: addressOrder)
         query.start(onMessage: { _ in }, answer: answer)
         return query
     }

@@ -29,6 +29,7 @@ internal import RedlockIO
 
     private let address: NodeAddress
     private let connector: SQLConnector<MySQLHandle>
+    private let order: AddressOrder
     private let loop: EventLoop
     private let handler: (SQLEvent) -> Void
     private var phase = Phase.dialling
@@ -55,11 +56,12 @@ internal import RedlockIO
     var canListen: Bool { false }
 
     init(
-        to address: NodeAddress, by connector: SQLConnector<MySQLHandle>, loop: EventLoop,
+        to address: NodeAddress, by connector: SQLConnector<MySQLHandle>, order: AddressOrder, loop: EventLoop,
         handler: @escaping (SQLEvent) -> Void
     ) {
         self.address = address
         self.connector = connector
+        self.order = order
         self.loop = loop
         self.handler = handler
     }
@@ -93,7 +95,7 @@ extension MySQLConnection {
     var resolvedAt: Int64? { handle?.resolvedAt }
 
     func open() {
-        connector.dial(address) { [self] outcome in
+        connector.dial(address, order: order) { [self] outcome in
             guard case .dialling = phase else { return }
             switch outcome {
             case .success(let handle): prepare(handle)

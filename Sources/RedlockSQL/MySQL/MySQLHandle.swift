@@ -33,7 +33,10 @@ internal import RedlockPlatform
     ///
     /// - Parameter name: The connection name that the server shows.
     /// - Parameter blocks: Whether later queries will be synchronous too. If so, the connection gets a read timeout.
-    static func connect(to address: NodeAddress, name: String, blocks: Bool = false) throws(DialFailure) -> MySQLHandle
+    static func connect(
+        to address: NodeAddress, name: String, order: AddressOrder = AddressOrder(), blocks: Bool = false
+    )
+        throws(DialFailure) -> MySQLHandle
     {
         if let failure = libmariadbLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
         guard case .tcp(let host, let port) = address.endpoint, isReady, let pointer = libmariadb.mysql_init(nil) else {
@@ -41,7 +44,7 @@ internal import RedlockPlatform
         }
         let handle = unsafe MySQLHandle(pointer)
         handle.setOptions(for: address, name: name, blocks: blocks)
-        guard handle.open(host: host, port: port, as: address) else {
+        guard handle.open(host: host, port: port, as: address, order: order) else {
             guard !handle.lacksTLS else { throw noTLS }
             // libmariadb reports only that it could not connect, so check separately whether the port refuses
             // connections.
@@ -57,7 +60,8 @@ internal import RedlockPlatform
 
     /// Connects synchronously, and returns true on success. Calls libmariadb one step at a time, so that
     /// `resolvedAt` can record the end of the DNS lookup.
-    private func open(host: String, port: UInt16, as address: NodeAddress) -> Bool {
+    private func open(host: String, port: UInt16, as address: NodeAddress, order: AddressOrder) -> Bool {
+        let skipped = Self.hostsToSkip(of: host, port: port, order: order)
         let texts: [String?] = [host, address.user, address.password, address.databaseName]
         return unsafe withCStrings(texts.map { $0 ?? "" }) { copies in
             func text(_ index: Int) -> UnsafePointer<CChar>? { unsafe texts[index] == nil ? nil : copies[index] }
@@ -66,14 +70,31 @@ internal import RedlockPlatform
                 &result, pointer, text(0), text(1), text(2), text(3), UInt32(port), nil, UInt(CLIENT_MULTI_STATEMENTS))
             resolvedAt = BootClock.nanoseconds
             while awaited != 0 {
-                let event = wait(for: awaited)
-                if event & MYSQL_WAIT_WRITE != 0, address.tls?.acceptsAnyCertificate == true {
-                    hangUpUnlessTLSIsOffered()
+                var event = wait(for: awaited)
+                if event & MYSQL_WAIT_WRITE != 0 {
+                    let socket = unsafe libmariadb.mysql_get_socket(pointer)
+                    if skipped.contains(SocketAddress(peerOf: socket)?.numericHost) {
+                        event = MYSQL_WAIT_TIMEOUT
+                    } else {
+                        order.recordConnection(socket)
+                        if address.tls?.acceptsAnyCertificate == true { hangUpUnlessTLSIsOffered() }
+                    }
                 }
                 awaited = unsafe libmariadb.mysql_real_connect_cont(&result, pointer, event)
             }
             return unsafe result != nil
         }
+    }
+
+    /// Returns the IP addresses that the resolver lists before the one with which this dial should begin.
+    ///
+    /// libmariadb must get the host name, to verify the certificate, and always uses the resolver's order. But it goes
+    /// on to the next address if it is told that the TCP connect has timed out.
+    private static func hostsToSkip(of host: String, port: UInt16, order: AddressOrder) -> [String?] {
+        guard order.hasFailure, let addresses = try? SocketAddress.resolve(host: host, port: port, numeric: false).get()
+        else { return [] }
+        let first = order.arrange(addresses).first?.numericHost
+        return addresses.map(\.numericHost).prefix { $0 != first }
     }
 
     /// Peeks at the server's greeting, and shuts down the socket unless the server offers TLS. With certificate

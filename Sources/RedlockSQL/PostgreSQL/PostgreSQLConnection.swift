@@ -19,6 +19,7 @@ internal import RedlockIO
     private let statements: PostgreSQLStatements
     private let loop: EventLoop
     private let connector: SQLConnector<PostgreSQLHandle>
+    private let order: AddressOrder
     private let handler: (SQLEvent) -> Void
     /// Whether this connection only checks that the address still leads to the same primary. Such a connection prepares
     /// no statements, and runs one transaction, which reads the server's identity.
@@ -55,7 +56,7 @@ internal import RedlockIO
     }
 
     init(
-        to address: NodeAddress, by connector: SQLConnector<PostgreSQLHandle>, loop: EventLoop,
+        to address: NodeAddress, by connector: SQLConnector<PostgreSQLHandle>, order: AddressOrder, loop: EventLoop,
         isForPrimaryCheck: Bool = false,
         handler: @escaping (SQLEvent) -> Void
     ) {
@@ -64,6 +65,7 @@ internal import RedlockIO
         self.isForPrimaryCheck = isForPrimaryCheck
         self.address = address
         self.connector = connector
+        self.order = order
         self.handler = handler
     }
 
@@ -91,7 +93,7 @@ extension PostgreSQLConnection {
     var resolvedAt: Int64? { handle?.resolvedAt }
 
     func open() {
-        connector.dial(address) { [self] outcome in
+        connector.dial(address, order: order) { [self] outcome in
             guard case .dialling = phase else { return }
             switch outcome {
             case .success(let handle): discover(handle)

@@ -24,23 +24,25 @@ internal import RedlockCore
     /// libpq reads `~/.pgpass` and certificates.
     ///
     /// - Parameter name: The connection name that the server shows.
-    static func connect(to address: NodeAddress, name: String) throws(DialFailure) -> PostgreSQLHandle {
+    static func connect(to address: NodeAddress, name: String, order: AddressOrder = AddressOrder())
+        throws(DialFailure) -> PostgreSQLHandle
+    {
         if let failure = libpqLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
         guard address.otherMembers.isEmpty else { return try PrimarySearch.connect(to: address, name: name) }
-        let hosts = try hosts(of: address)
+        let hosts = try hosts(of: address, order: order)
         let resolvedAt = BootClock.nanoseconds
         // After a timeout, retry with the remaining IP addresses. libpq itself tries the next address after a refused
         // connection, but not after a timeout.
         for first in hosts.indices {
             let parameters = try parameters(for: address, hosts: hosts[first...], name: name)
-            if let handle = try connect(with: parameters, resolvedAt: resolvedAt) { return handle }
+            if let handle = try connect(with: parameters, resolvedAt: resolvedAt, order: order) { return handle }
         }
         throw timedOut
     }
 
     /// Connects with these libpq parameters. Returns nil if the TCP connect times out.
-    private static func connect(with parameters: [(String, String)], resolvedAt: Int64) throws(DialFailure)
-        -> PostgreSQLHandle?
+    private static func connect(with parameters: [(String, String)], resolvedAt: Int64, order: AddressOrder)
+        throws(DialFailure) -> PostgreSQLHandle?
     {
         let pointer = unsafe withCStrings(parameters.map(\.0)) { names in
             unsafe withCStrings(parameters.map(\.1)) { values in unsafe libpq.PQconnectStartParams(names, values, 0) }
@@ -62,6 +64,7 @@ internal import RedlockCore
                 if isAccepted { throw timedOut }
                 return nil
             }
+            if !isAccepted { order.recordConnection(unsafe libpq.PQsocket(pointer)) }
             step = unsafe libpq.PQconnectPoll(pointer)
         }
         KeepAlive.enable(on: unsafe libpq.PQsocket(pointer))
@@ -75,12 +78,12 @@ internal import RedlockCore
         return unsafe poll(&entry, 1, timeout) != 0
     }
 
-    /// The IP addresses of the host, in the resolver's order.
-    private static func hosts(of address: NodeAddress) throws(DialFailure) -> [String] {
+    /// The IP addresses of the host, in the order in which to try them.
+    private static func hosts(of address: NodeAddress, order: AddressOrder) throws(DialFailure) -> [String] {
         guard case .tcp(let host, let port) = address.endpoint else { return [] }
         let hosts: [String]
         switch SocketAddress.resolve(host: host, port: port, numeric: false) {
-        case .success(let addresses): hosts = addresses.compactMap(\.numericHost)
+        case .success(let addresses): hosts = order.arrange(addresses).compactMap(\.numericHost)
         case .failure(let error): throw DialFailure(error.description)
         }
         guard !hosts.isEmpty else { throw DialFailure("the host has no address") }

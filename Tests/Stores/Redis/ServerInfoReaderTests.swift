@@ -66,7 +66,8 @@ struct ServerInfoReaderTests {
     @Test(
         "A server is identified by its run ID, or else by its replication ID, whatever its role",
         arguments: [
-            ("run_id:a\r\nmaster_replid:b", "a"), ("run_id:a\r\nrole:king", "a"), ("role:master\r\nmaster_replid:b", "b"),
+            ("run_id:a\r\nmaster_replid:b", "a"), ("run_id:a\r\nrole:king", "a"),
+            ("role:master\r\nmaster_replid:b", "b"),
             ("role:master", nil), ("run_id:", nil), ("run_id:a b", nil), ("run_id:\u{1b}[2J\r\nmaster_replid:", nil),
         ])
     func identity(info: String, expected: String?) throws {
