@@ -43,7 +43,7 @@ export PREFIX DESTDIR
 export SWIFT_DETERMINISTIC_HASHING = 1
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 test-kubernetes redlock redlock-bench redlock-sim sanitize sim lint macos model mutants uninstall
+.PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 test-failovers test-kubernetes redlock redlock-bench redlock-sim sanitize sim lint macos model mutants uninstall
 help:
 	@echo "make redlock   build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make redlock-sim   build the simulator"
@@ -59,6 +59,7 @@ help:
 	@echo "make test-all  also test other stores, TLS, live faults, all seeds, and Debian 13 where it can"
 	@echo "make test-portable the tests with threads and sockets, on the POSIX calls that macOS uses in place of those of Linux"
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
+	@echo "make test-failovers   a lock through each failover in each topology, or only those in ROWS=\"/sentinel/ cut-off\" (needs root)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
 	@echo "make test-kubernetes   give the documented manifests to the API server and the scheduler of Kubernetes"
 	@echo "make bench     measure the library beside a bare client, in one run"
@@ -154,6 +155,9 @@ api:
 test-compose:
 	@.ci/needs
 	@SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/compose
+
+test-failovers:
+	@REDLOCK_TEST_ROWS="$(ROWS)" .ci/failovers $(TESTED) $(SWIFT_FLAGS)
 
 test-kubernetes:
 	@.ci/kubernetes

@@ -7,7 +7,7 @@ internal import RedlockPlatform
 /// bound for UDP until the process exits.
 package enum FreePorts {
     /// A server in cluster mode also takes the port that is 10,000 higher.
-    private static let range: Range<UInt16> = 10_000..<20_000
+    package static let range: Range<UInt16> = 10_000..<20_000
     private static let portsPerBlock = 50
     /// A process that has this many ports uses them again, the oldest first.
     private static let portsPerProcess = 4_000

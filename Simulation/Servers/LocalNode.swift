@@ -83,8 +83,11 @@ package final class LocalNode: Sendable {
         // A Sentinel needs a file to which it writes what it learns.
         let sentinelFile = options.contains("--sentinel") ? ["\(folder)/sentinel.conf"] : []
         for path in sentinelFile { close(unsafe open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0o600)) }
+        let group = PrivateNetwork.isEntered ? ["setpriv", "--regid=\(port)", "--clear-groups"] : []
         let command =
-            launcher + ["redis-server"] + sentinelFile + ["--port", "\(port)", "--bind", "127.0.0.1", "--dir", folder]
+            group + launcher + ["redis-server"] + sentinelFile + [
+                "--port", "\(port)", "--bind", "127.0.0.1", "--dir", folder,
+            ]
             + ["--daemonize", "no", "--logfile", "\(folder)/log"] + durability.withLock { $0 } + options
         // Linux shares the processors equally among sessions, so many servers with their own would starve this process.
         let child = try ChildProcess(command, family: .ownGroup)

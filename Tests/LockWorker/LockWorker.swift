@@ -17,6 +17,8 @@ import Synchronization
 ///     LockWorker contend NODES RESOURCE TASKS MS WORK_US
 ///                                                    takes the lock again and again for a while, and says when
 ///     LockWorker fail JOB [RUNS]                     runs a job that throws, on the nodes of the environment
+///     LockWorker turn plain|fenced [first]           holds a lock until a line comes, with the default settings, on the
+///                                                    nodes of the environment; `first` connects and awaits a line first
 ///     LockWorker kinds NODES FOLDER                  takes locks of all kinds, and checks them by files in the folder
 ///     LockWorker foreign NODES FOLDER                the same as a client that follows the Redis documentation
 @main
@@ -29,6 +31,9 @@ struct LockWorker {
     static func main() async throws {
         let arguments = Array(CommandLine.arguments.dropFirst())
         if arguments[0] == "fail" { return try await fail(arguments[1], runs: Int(arguments.last!) ?? 1) }
+        if arguments[0] == "turn" {
+            return await turn(isFenced: arguments[1] == "fenced", connectsFirst: arguments.count > 2)
+        }
         let nodes = arguments[1].split(separator: ",").map(String.init)
         var configuration = Redlock.Configuration()
         // The tests read standard error together with the answers.
@@ -91,6 +96,35 @@ struct LockWorker {
         if job == "observed" { _ = redlock.events() }
         for run in 1...runs {
             _ = try? await redlock.once(job, run: ScheduledRun("\(run)"), waitingUpTo: patience) { _ in throw Jammed() }
+        }
+    }
+
+    private static func turn(isFenced: Bool, connectsFirst: Bool) async {
+        let wait = Duration.seconds(120)
+        @Sendable func work(token: String) async throws {
+            let (lines, input) = AsyncStream.makeStream(of: String?.self)
+            try startThread { input.yield(StandardInput.line()) }
+            answer("held \(token)")
+            for await _ in lines { break }
+        }
+        do {
+            let redlock = try Redlock.fromEnvironment()
+            if connectsFirst {
+                try await redlock.withLock("first", waitingUpTo: wait) { _ in }
+                answer("connected")
+                _ = StandardInput.line()
+            }
+            if isFenced {
+                try await redlock.withLock("invoice", .fenced, waitingUpTo: wait) {
+                    try await work(token: "\($0.fencingToken)")
+                }
+            } else {
+                try await redlock.withLock("invoice", waitingUpTo: wait) { _ in try await work(token: "") }
+            }
+            await redlock.shutdown()
+        } catch {
+            answer("\(error)")
+            exit(1)
         }
     }
 

@@ -63,10 +63,13 @@ extension Trait where Self == Throttle {
     package static func throttled(_ work: Throttle.Work) -> Self { Throttle(work: work) }
 }
 
-private final class OwnThreadExecutor: TaskExecutor {
+/// Runs tasks that block or compute, off the few threads that tasks share.
+package final class OwnThreadExecutor: TaskExecutor {
     private let queue = DispatchQueue(label: "computation")
 
-    func enqueue(_ job: consuming ExecutorJob) {
+    package init() {}
+
+    package func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
         queue.async { unsafe job.runSynchronously(on: self.asUnownedTaskExecutor()) }
     }

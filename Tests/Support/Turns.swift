@@ -1,11 +1,11 @@
 /// Lets a limited number of tasks run at once. The others wait in the order of their arrival.
-actor Turns {
+package actor Turns {
     private var free: Int
     private var waiting: [CheckedContinuation<Void, Never>] = []
 
-    init(limit: Int) { free = limit }
+    package init(limit: Int) { free = limit }
 
-    nonisolated func withTurn(_ body: () async throws -> Void) async rethrows {
+    package nonisolated func withTurn(_ body: () async throws -> Void) async rethrows {
         await begin()
         defer { Task { await end() } }
         try await body()

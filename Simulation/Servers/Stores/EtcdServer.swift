@@ -6,6 +6,8 @@ internal import RedlockPlatform
 /// A real etcd server: one member of a cluster of one or more members.
 package final class EtcdServer: LocalServer {
     package let process: ServerProcess
+    /// The port for the other members; 0 in a cluster of one.
+    package let peerPort: UInt16
     private let keepsKeys: Bool
     /// More settings, as on the command line of the server.
     private let settings: [String]
@@ -13,8 +15,9 @@ package final class EtcdServer: LocalServer {
     package var url: String { "etcd://\(name)" }
     package var scheme: String { settings.contains { $0.hasPrefix("--cert-file") } ? "https" : "http" }
 
-    private init(keepsKeys: Bool, settings: [String]) throws {
+    private init(keepsKeys: Bool, peerPort: UInt16 = 0, settings: [String]) throws {
         process = try ServerProcess()
+        self.peerPort = peerPort
         self.keepsKeys = keepsKeys
         self.settings = settings
     }
@@ -41,11 +44,12 @@ package final class EtcdServer: LocalServer {
 
     /// Starts the members of one cluster. Blocks.
     package static func startedMembers(_ count: Int) throws -> [EtcdServer] {
-        let peers = try (0..<count).map { _ in "http://127.0.0.1:\(try FreePorts.next())" }
+        let ports = try (0..<count).map { _ in try FreePorts.next() }
+        let peers = ports.map { "http://127.0.0.1:\($0)" }
         let cluster = peers.enumerated().map { "member\($0)=\($1)" }.joined(separator: ",")
         let members = try peers.enumerated().map { index, peer in
             try EtcdServer(
-                keepsKeys: true,
+                keepsKeys: true, peerPort: ports[index],
                 settings: [
                     "--name=member\(index)", "--listen-peer-urls=\(peer)", "--initial-advertise-peer-urls=\(peer)",
                     "--initial-cluster=\(cluster)",

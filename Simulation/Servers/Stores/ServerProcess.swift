@@ -13,8 +13,7 @@ package final class ServerProcess: Sendable {
     }
 
     /// Words before a command that make it run as another user if this process is root's, which the servers refuse.
-    package static let launcher =
-        getuid() == 0 ? ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] : []
+    package static let launcher = launcher(group: "nogroup")
     /// How long a server may take to answer.
     private static let startLimit = Duration.seconds(90)
 
@@ -23,6 +22,10 @@ package final class ServerProcess: Sendable {
     private let reaper: Reaper
     private let process = Locked<ChildProcess?>(nil)
     private let wrapper = Locked<[String]>([])
+
+    private static func launcher(group: String) -> [String] {
+        getuid() == 0 ? ["setpriv", "--reuid=nobody", "--regid=\(group)", "--clear-groups"] : []
+    }
 
     package init() throws {
         port = try FreePorts.next()
@@ -61,6 +64,7 @@ package final class ServerProcess: Sendable {
     package func start(_ command: [String], answers: () -> Bool) throws {
         let log = unsafe open("\(folder)/log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o666)
         defer { close(log) }
+        let launcher = PrivateNetwork.isEntered ? Self.launcher(group: "\(port)") : Self.launcher
         let deadline = ContinuousClock.now + Self.startLimit
         while ContinuousClock.now < deadline {
             // After a crash, a server may refuse to start until all processes of the last one are gone.
@@ -70,7 +74,7 @@ package final class ServerProcess: Sendable {
                 if (try? BlockingClient(port: port)) != nil, answers() { return }
             } else {
                 let child = try ChildProcess(
-                    Self.launcher + wrapper.withLock { $0 } + command, output: log, errors: log, family: .ownGroup)
+                    launcher + wrapper.withLock { $0 } + command, output: log, errors: log, family: .ownGroup)
                 reaper.started(child)
                 let last = process.withLock { process in
                     defer { process = child }

@@ -1,6 +1,5 @@
 #if PostgreSQL || MySQL
 import RedlockServers
-import RedlockPlatform
 import Redlock
 import RedlockTestSupport
 import Testing
@@ -65,28 +64,13 @@ struct CopiedServerTests {
         #expect(try await answer(of: target, onBackUpOf: source).contains(replaced))
     }
 
-    private static let galera = "/usr/lib/galera/libgalera_smm.so"
-
     @Test(
         "The members of a Galera cluster share their locks, and have one vote",
-        .enabled(if: unsafe access(galera, R_OK) == 0))
+        .enabled(if: GaleraMember.isInstalled))
     func galeraMembers() async throws {
-        // Each member has a port for the group, and two for transfers of data.
-        let reserved = try (0..<6).map { _ in try ServerProcess() }
-        func start(_ member: Int, joining group: String) async throws -> MySQLServer {
-            let addresses = reserved[(3 * member)...].map { "127.0.0.1:\($0.port)" }
-            return try await MySQLServer.start(
-                .mariaDB,
-                settings: [
-                    "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2", "--wsrep-on=ON",
-                    "--wsrep-provider=\(Self.galera)",
-                    "--wsrep-cluster-address=gcomm://\(group)", "--wsrep-node-address=\(addresses[0])",
-                    "--wsrep-provider-options=gmcast.listen_addr=tcp://\(addresses[0]);ist.recv_addr=\(addresses[1]);gcache.size=4M",
-                    "--wsrep-sst-receive-address=\(addresses[2])",
-                ], isInitialized: false)
-        }
-        let first = try await start(0, joining: "")
-        let second = try await start(1, joining: "127.0.0.1:\(reserved[0].port)")
+        let founder = try await GaleraMember()
+        let first = founder.server
+        let second = try await GaleraMember(joining: founder).server
         try await eventually("the second member serves") {
             try await Redlock.firstAnswer(of: second.url, quarantine: .seconds(1)) == "granted"
         }

@@ -11,38 +11,13 @@ import Testing
 struct PoolerTests {
     private static let ttl = Duration.seconds(60)
 
-    /// Starts a PgBouncer with this many sessions.
-    private static func pooler(_ mode: String, sessions: Int, before server: PostgreSQLServer) async throws
-        -> ServerProcess
-    {
-        let pooler = try ServerProcess()
-        let settings = """
-            [databases]
-            locks = host=127.0.0.1 port=\(server.port) user=client password=\(SQLUser.client.password)
-            [pgbouncer]
-            listen_addr = 127.0.0.1
-            listen_port = \(pooler.port)
-            unix_socket_dir =
-            auth_type = any
-            admin_users = client
-            pool_mode = \(mode)
-            default_pool_size = \(sessions)
-            server_reset_query =
-            """
-        let script = "printf '%s\\n' \"$1\" >\"$0\" && PATH=$PATH:/usr/sbin exec pgbouncer \"$0\""
-        try await onOwnThread {
-            try pooler.start(["sh", "-c", script, "\(pooler.folder)/settings", settings]) { true }
-        }
-        return pooler
-    }
-
     @Test(
         "Through PgBouncer, locks exclude, waiters are woken, and nothing stays in the sessions",
         arguments: [("session", 4), ("transaction", 1)])
     func pooled(mode: String, sessions: Int) async throws {
         let server = try await PostgreSQLServer.start()
         try server.administrate("ALTER ROLE client SET default_transaction_isolation = 'serializable'")
-        let pooler = try await Self.pooler(mode, sessions: sessions, before: server)
+        let pooler = try await server.startPooler(mode, sessions: sessions)
         let url = "postgres://client@127.0.0.1:\(pooler.port)/locks"
         let (holder, _) = try Redlock.observed([url]) { $0.fencing = true }
         let (waiter, waiting) = try Redlock.observed([url]) { $0.fallbackDelay = .seconds(3_000) }
@@ -68,7 +43,7 @@ struct PoolerTests {
         let first = try await PostgreSQLServer.start()
         let second = toSameServer ? first : try await PostgreSQLServer.start()
         try second.administrate("CREATE DATABASE copy TEMPLATE locks", in: "postgres")
-        let pooler = try await Self.pooler("transaction", sessions: 1, before: first)
+        let pooler = try await first.startPooler(sessions: 1)
         let url = "postgres://client@127.0.0.1:\(pooler.port)"
         let (redlock, _) = try Redlock.observed(["\(url)/locks"])
         first.occupy("resource", for: .seconds(3_000))

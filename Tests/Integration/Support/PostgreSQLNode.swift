@@ -21,6 +21,29 @@ extension PostgreSQLServer: SQLTestServer {
 
     func promote() throws { try administrate("SELECT pg_promote()") }
 
+    /// Starts a PgBouncer before this server, with this many sessions.
+    func startPooler(_ mode: String = "transaction", sessions: Int = 20) async throws -> ServerProcess {
+        let pooler = try ServerProcess()
+        let settings = """
+            [databases]
+            locks = host=127.0.0.1 port=\(port) user=client password=\(SQLUser.client.password)
+            [pgbouncer]
+            listen_addr = 127.0.0.1
+            listen_port = \(pooler.port)
+            unix_socket_dir =
+            auth_type = any
+            admin_users = client
+            pool_mode = \(mode)
+            default_pool_size = \(sessions)
+            server_reset_query =
+            """
+        let script = "printf '%s\\n' \"$1\" >\"$0\" && PATH=$PATH:/usr/sbin exec pgbouncer \"$0\""
+        try await onOwnThread {
+            try pooler.start(["sh", "-c", script, "\(pooler.folder)/settings", settings]) { true }
+        }
+        return pooler
+    }
+
     static func literal(_ key: String) -> String {
         "'\\x" + key.utf8.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() + "'::bytea"
     }

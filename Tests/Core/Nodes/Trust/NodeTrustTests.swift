@@ -184,7 +184,9 @@ final class NodeTrustTests {
         serverInfo.replicas = .init(following: replicas)
         trust.primaryCheck.observe(serverInfo, askedAt: now)
         #expect(isCovered(after: 2_500) && !isCovered(after: 2_501))
-        #expect(trust.primaryCheck.due(overdueAt: .distantFuture, openDial: .distantPast, policy: policy) == now + .seconds(11))
+        #expect(
+            trust.primaryCheck.due(overdueAt: .distantFuture, openDial: .distantPast, policy: policy) == now
+                + .seconds(11))
         #expect(trust.hasReplicas == (replicas > 0))
     }
 

@@ -1,0 +1,69 @@
+import RedlockHost
+import RedlockPlatform
+import RedlockTestSupport
+
+@testable import RedlockIntegrationSupport
+
+/// A process with default settings that waits for a lock, and holds it until the test tells it to finish.
+final class Contender: Sendable {
+    enum Kind { case request, command }
+
+    enum State: Equatable {
+        case starting
+        /// It has connected, by taking and releasing another lock.
+        case connected
+        case holding(token: Int64?)
+        case ended(ChildProcess.Status)
+    }
+
+    static let resource = "invoice"
+
+    let role: String
+    private let conversation: Conversation
+    private let progress = Locked((state: State.starting, messages: [String]()))
+
+    /// Starts the process.
+    ///
+    /// - Parameter connectsFirst: Whether a request only connects, and asks for the lock after ``begin()``.
+    init(
+        _ role: String, _ kind: Kind = .request, isFenced: Bool, connectsFirst: Bool, url: String, launcher: [String]
+    ) throws {
+        let work = "echo held $REDLOCK_FENCING_TOKEN; read line"
+        let words =
+            switch kind {
+            case .request: [Programs.worker, "turn", isFenced ? "fenced" : "plain"] + (connectsFirst ? ["first"] : [])
+            case .command:
+                [Programs.redlock, "run"] + (isFenced ? ["--fencing"] : []) + [Self.resource, "--", "sh", "-c", work]
+            }
+        self.role = role
+        conversation = try Conversation(launcher + ["REDLOCK_NODES=\(url)"] + words)
+        Task { [conversation, progress] in
+            while let line = await conversation.readLine() {
+                progress.withLock { progress in
+                    switch line.split(separator: " ").first {
+                    case "connected": progress.state = .connected
+                    case "held": progress.state = .holding(token: Int64(line.dropFirst("held ".count)))
+                    default: progress.messages.append(line)
+                    }
+                }
+            }
+            let status = await conversation.finish().status
+            progress.withLock { $0.state = .ended(status) }
+        }
+    }
+
+    deinit { if !hasEnded { conversation.process.signal(SIGKILL) } }
+
+    var state: State { progress.withLock { $0.state } }
+    var isHolding: Bool { if case .holding = state { true } else { false } }
+    var hasEnded: Bool { if case .ended = state { true } else { false } }
+    var token: Int64? { if case .holding(let token) = state { token } else { nil } }
+
+    /// The state and the last messages, for the report of a failure.
+    var report: String { progress.withLock { "\(role) is \($0.state) \($0.messages.suffix(3))" } }
+
+    func waitUntilConnected() async throws { try await eventually("\(role) connects") { state == .connected } }
+
+    func begin() { conversation.write("begin") }
+    func finish() { conversation.write("finish") }
+}
