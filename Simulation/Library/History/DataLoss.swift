@@ -30,10 +30,10 @@ struct DataLoss: Sendable {
     /// The start of the quarantine; ``Clock/never`` while no client knows of the loss.
     var noticedAt: Int64 { shownAt.reduce(Clock.never, min) }
 
-    /// A server that hides its incarnation, or a restored snapshot of its memory, makes an old marker look valid.
+    /// A restored snapshot of a server's memory makes an old marker look valid.
     private func isConcealed(by serverInfo: ServerInfo) -> Bool {
         let record = serverInfo.marker.flatMap(DataLossMarker.init)
-        let isValid = ![nil, .deposed].contains(record) && [nil, record?.incarnation].contains(serverInfo.incarnation)
+        let isValid = ![nil, .deposed].contains(record) && record?.incarnation == serverInfo.incarnation
         return isValid && !newMarkers.contains(serverInfo.marker)
     }
 

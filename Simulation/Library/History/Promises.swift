@@ -144,14 +144,12 @@ extension RunState {
     }
 
     /// From when the client can see that the node's primary was deposed, on the client's clock. Nil if it cannot,
-    /// because the protection is off or a server conceals its identity.
+    /// because the protection is off.
     ///
     /// The promotion of a listed replica shows at once. Any other shows only in the next regular dial, and a fault can
     /// make that fail.
     func visibleDeposal(of node: Int, for client: Int) -> Instant? {
-        guard options.toleratesAmnesia, let deposal = nodes[node].deposal,
-            lastFault([.hideInfo, .garbleInfo], on: node, during: deposal.at...now) == nil
-        else { return nil }
+        guard options.toleratesAmnesia, let deposal = nodes[node].deposal else { return nil }
         guard !watchesReplica(client, at: deposal.at) else { return deposal.onClocks[client] }
         let mayFail = faults.contains {
             $0.kind != .switchover && $0.affects(client, on: node, during: deposal.at...now)

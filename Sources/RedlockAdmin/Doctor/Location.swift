@@ -83,27 +83,21 @@ package struct TopologyReport: Sendable {
         guard let servers = locations[0].servers else { return nil }
         primaries = locations.map { ($0.server.description, String(decoding: $0.keys.tag, as: UTF8.self)) }
         shards = servers.shards
+        silentSentinels = servers.reachedSentinels.map { max(node.members.count - $0, 0) } ?? 0
         var setting = "cluster-node-timeout"
-        var questions = [["CONFIG", "GET", "cluster-node-timeout"]]
+        var question = ["CONFIG", "GET", "cluster-node-timeout"]
         if case .sentinel(let name, _) = node.topology {
             setting = "down-after-milliseconds"
-            questions = [["SENTINEL", "MASTER", name], ["SENTINEL", "CKQUORUM", name]]
+            question = ["SENTINEL", "MASTER", name]
         }
         guard var connection = try? Probe.connect(servers.informant, until: deadline, expecting: .keys) else { return }
         // A Sentinel that needs no password may reject `AUTH`, so ignore the error.
         try? Probe.signIn(servers.informant, connection: &connection)
-        guard let replies = try? Probe.ask(questions.map(\.words), connection: &connection),
+        guard let replies = try? Probe.ask([question.words], connection: &connection),
             case .list(let words) = replies[0]
         else { return }
         detectionTime = ServerInfoReader.setting(setting, words: words).flatMap { Int64($0) }.map {
             Nanoseconds(clampingMilliseconds: $0)
-        }
-        // The reply is `OK 2 usable Sentinels…`, or `NOQUORUM 1 usable Sentinels…`.
-        switch replies.last {
-        case .status(let text), .error(let text):
-            let usable = text.split(separator: " ").dropFirst().first.flatMap { UInt8($0) }
-            silentSentinels = usable.map { max(node.members.count - Int($0), 0) } ?? 0
-        default: break
         }
     }
 }

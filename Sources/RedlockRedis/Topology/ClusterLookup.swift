@@ -18,7 +18,9 @@ final class ClusterLookup: Lookup {
     private let address: NodeAddress
     private let keys: KeySpace
     private let isReadOnly: Bool
-    /// The cluster members that have not been queried yet. Initially, the first one is a host from the URL.
+    /// The host from the URL that is queried first; nil for a second opinion.
+    private let urlHost: NodeAddress?
+    /// The other cluster members that have not been queried yet.
     private var candidates: [NodeAddress]
     private var urlQuery: Query?
     private var queries: [Query] = []
@@ -26,23 +28,32 @@ final class ClusterLookup: Lookup {
     private var firstFailure: ConnectionFailure?
     private var finish: Completion?
 
-    init(of keys: KeySpace, at address: NodeAddress, known: KnownServers, isReadOnly: Bool = false) {
+    /// Creates a lookup.
+    ///
+    /// - Parameter doubted: A member whose claim to own the slot needs a second opinion. The lookup then asks only the
+    ///   other known members, of which there must be at least one.
+    init(
+        of keys: KeySpace, at address: NodeAddress, known: KnownServers, isReadOnly: Bool = false,
+        doubting doubted: NodeAddress.Endpoint? = nil
+    ) {
         self.keys = keys
         self.isReadOnly = isReadOnly
         self.address = address
         self.known = known
         // Prefer the member that replied to the last lookup, because the others may hang.
-        let named = ((known.informant.map { [$0] } ?? []) + address.members.shuffled()).map { address.server($0) }
-        let others = Set(named + known.members.map(address.server)).subtracting(named.prefix(1))
-        candidates = named.prefix(1) + others.shuffled()
+        let hosts = doubted == nil ? (known.informant.map { [$0] } ?? []) + address.members.shuffled() : []
+        let named = hosts.map { address.server($0) }
+        let peers = known.members.filter { $0.endpoint != doubted }.map(address.server)
+        urlHost = named.first
+        candidates = Set(named + peers).subtracting(named.prefix(1)).shuffled()
     }
 
     func start(_ finish: @escaping Completion) {
         self.finish = finish
         // Query several members at once, unless a host from the URL (`informant`) replied to the last lookup. Forget
         // that host until it replies again, because it may hang this time.
-        let asksOthers = known.informant.take() == nil
-        urlQuery = ask(candidates.removeFirst(), isOfURL: true)
+        let asksOthers = known.informant.take() == nil || urlHost == nil
+        urlQuery = urlHost.map { ask($0, isOfURL: true) }
         for _ in 1..<Self.width where asksOthers { askNext() }
     }
 
@@ -75,9 +86,11 @@ final class ClusterLookup: Lookup {
         query.start { [self] replies in
             unanswered -= 1
             do throws(ConnectionFailure) {
-                let map = try slotMap(in: try replies.get(), of: member)
+                let replies = try replies.get()
+                let map = try slotMap(in: replies, of: member)
                 if isOfURL { known.informant = member.endpoint }
-                try use(map, from: member)
+                let isMoved = if case .error(let text) = replies[1] { text.hasPrefix("MOVED") } else { false }
+                try use(map, from: member, isOwnClaim: !isMoved && urlHost != nil)
             } catch {
                 firstFailure = firstFailure ?? error
                 askNext()
@@ -98,7 +111,7 @@ final class ClusterLookup: Lookup {
         throw ConnectionFailure("\(member): \(text)", kind: .notReady)
     }
 
-    private func use(_ map: SlotMap, from member: NodeAddress) throws(ConnectionFailure) {
+    private func use(_ map: SlotMap, from member: NodeAddress, isOwnClaim: Bool) throws(ConnectionFailure) {
         guard let owner = map.owner(of: keys.slot) else {
             throw ConnectionFailure(
                 "\(member) reports that no member serves the hash slot \(keys.slot)", kind: .notReady)
@@ -107,6 +120,7 @@ final class ClusterLookup: Lookup {
         known.replicas = map.replicas(of: keys.slot)
         var servers = Servers(primary: address.server(owner), informant: member)
         servers.keeperOfCount = map.owner(of: HashSlot.of(keys.partitionCount)).map(address.server)
+        servers.isOwnClaim = isOwnClaim
         servers.shards = map.shards
         let finish = finish
         close()

@@ -9,8 +9,9 @@ internal import RedlockPlatform
 /// Sentinels, so the Sentinels that missed it are too few to agree on the former primary.
 ///
 /// The URL may list only some of the Sentinels, or one address for all of them. A Sentinel counts as cut off if it
-/// reaches fewer than half of all Sentinels. If only cut-off Sentinels report a primary, the lookup first waits for the
-/// other listed Sentinels. It uses that primary as a last resort, and only while all its replicas follow it.
+/// reaches fewer than half of all Sentinels (``SentinelPeers``). If only cut-off Sentinels report a primary, the lookup
+/// first waits for the other listed Sentinels. It uses that primary as a last resort, and only while all its replicas
+/// follow it.
 final class SentinelLookup: Lookup {
     private let address: NodeAddress
     private let name: String
@@ -32,7 +33,7 @@ final class SentinelLookup: Lookup {
         self.finish = finish
         startedAt = known.connectors.loop.time.nanoseconds
         let onSwitch = known.onSwitch == nil ? nil : receive
-        let questions = ["GET-MASTER-ADDR-BY-NAME", "CKQUORUM", "MASTER"].map { ["SENTINEL", $0, name].words }
+        let questions = ["GET-MASTER-ADDR-BY-NAME", "SENTINELS", "MASTER"].map { ["SENTINEL", $0, name].words }
         for (index, sentinel) in address.members.enumerated() {
             let query = known.sentinel(at: index).ask(
                 questions, at: address.sentinel(sentinel), by: known.connectors, onSwitch: onSwitch
@@ -90,27 +91,18 @@ final class SentinelLookup: Lookup {
 
     private func servers(in replies: [Reply], of sentinel: NodeAddress.Endpoint) throws(ConnectionFailure) -> Servers {
         let primary = try primary(in: replies[0], of: sentinel)
-        guard let reached = Self.usableSentinels(in: replies[1]), case .list(let fields) = replies[2],
-            let others = ServerInfoReader.setting("num-other-sentinels", words: fields).flatMap({ UInt16($0) }),
+        guard let peers = SentinelPeers(replies[1]), case .list(let fields) = replies[2],
             let replicas = ServerInfoReader.setting("num-slaves", words: fields).flatMap({ UInt16($0) })
         else {
-            let advice = "add +sentinel|ckquorum +sentinel|master to the Sentinel user's ACL"
+            let advice = "add +sentinel|sentinels +sentinel|master to the Sentinel user's ACL"
             throw ConnectionFailure(
                 "\(sentinel): cannot check its connectivity to the other Sentinels; \(advice)", kind: .denied)
         }
         var servers = Servers(primary: address.server(primary), informant: address.sentinel(sentinel))
         servers.knownReplicas = Int(replicas)
-        servers.isCutOff = reached <= others / 2
+        servers.isCutOff = peers.isCutOff
+        servers.reachedSentinels = 1 + peers.reached
         return servers
-    }
-
-    /// Parses the count in `OK 3 usable Sentinels…` or `NOQUORUM 1 usable Sentinels…`. The count includes the Sentinel
-    /// that was asked.
-    private static func usableSentinels(in reply: Reply) -> UInt16? {
-        switch reply {
-        case .status(let text), .error(let text): text.split(separator: " ").dropFirst().first.flatMap { UInt16($0) }
-        default: nil
-        }
     }
 
     private func primary(in reply: Reply, of sentinel: NodeAddress.Endpoint) throws(ConnectionFailure)

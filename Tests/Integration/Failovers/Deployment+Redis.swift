@@ -9,6 +9,11 @@ private let detectionTime = 5_000
 
 extension LocalNode {
     fileprivate var isPrimary: Bool { text("INFO", "replication").contains("role:master") }
+
+    fileprivate func restart() throws {
+        kill()
+        try start()
+    }
 }
 
 /// A primary and its replica, behind an address that moves.
@@ -116,6 +121,11 @@ struct SentinelSet: Deployment {
         try await eventually("the other Sentinels name the replica", within: Failover.longestOutage) {
             set.sentinels.nodes.dropFirst().allSatisfy { $0.text("INFO", "sentinel").contains(":\(successor.port),") }
         }
+        guard event == .cutOffAndRestarted else { return }
+        // With its default setting, a Sentinel takes 30 s to notice that its peers do not reply.
+        set.sentinels.nodes[0].command("SENTINEL", "SET", "main", "down-after-milliseconds", "30000")
+        for node in [set.servers.nodes[0], set.sentinels.nodes[0]] { try node.restart() }
+        try #require(set.sentinels.nodes[0].text("INFO", "sentinel").contains(":\(primary.port),"))
     }
 }
 
@@ -157,5 +167,10 @@ struct ShardedRedis: Deployment {
     func failOver(after event: Failover.Event) async throws {
         if event == .planned { replica.command("CLUSTER", "FAILOVER") }
         try await eventually("the replica is promoted", within: Failover.longestOutage) { replica.isPrimary }
+        guard event == .cutOffAndRestarted else { return }
+        // With its default setting, a member serves for 15 s before it notices that its peers do not reply.
+        try owner.restart()
+        owner.command("CONFIG", "SET", "cluster-node-timeout", "15000")
+        try await eventually("the old owner serves") { owner.command("EXISTS", Self.key) == .integer(0) }
     }
 }

@@ -39,6 +39,13 @@ struct ReplicatedPostgreSQL: Deployment {
         self.access = access
         old = try PostgreSQLServer.started()
         new = try old.startedStandby()
+        // The firewall cannot hold up replication over a Unix socket.
+        let source = "host=127.0.0.1 port=\(old.port) user=admin password=\(SQLUser.admin.password)"
+        try new.administrate("ALTER SYSTEM SET primary_conninfo = '\(source)'")
+        try new.administrate("SELECT pg_reload_conf()")
+        try await eventually("the standby follows over TCP") { [old] in
+            try old.administrate("SELECT client_addr, state FROM pg_stat_replication") == "127.0.0.1|streaming"
+        }
         for server in [old, new] where access == .pooler { poolers.append(try await server.startPooler()) }
     }
 

@@ -18,6 +18,8 @@ struct Failover: Sendable {
         case off
         /// Its machine loses its peers, while clients reach everything.
         case cutOff = "cut-off"
+        /// The same, and after the failover that machine's servers restart with their old configuration.
+        case cutOffAndRestarted = "cut-off-restarted"
         case planned
         /// The primary stays healthy. Two proxies before it share a name, and the first one stops forwarding.
         case proxyFrozen = "proxy-frozen"
@@ -116,7 +118,7 @@ extension Failover {
         case .killed: deployment.primary.kill()
         case .frozen: deployment.primary.pause()
         case .off: try network.powerOff(deployment.machine)
-        case .cutOff:
+        case .cutOff, .cutOffAndRestarted:
             try network.block(deployment.machine, from: deployment.peers)
             try network.block(deployment.peers, from: deployment.machine)
         case .planned: break
@@ -144,7 +146,7 @@ extension Failover {
     /// Checks that the old primary is in the state that the event stands for.
     private func checkPremise(of deployment: any Deployment) throws {
         guard event != .planned else { return }
-        let shouldReply = event == .cutOff || event.hitsProxy
+        let shouldReply = [.cutOff, .cutOffAndRestarted].contains(event) || event.hitsProxy
         try check(
             deployment.primary.replies == shouldReply,
             else: "premise: the old primary \(shouldReply ? "is silent" : "replies")")

@@ -31,8 +31,7 @@ extension Topology {
     /// The events of servers that an operator or a script fails over. A cut-off primary of this kind stays writable,
     /// which the checklist forbids.
     private static let managed: [Failover.Event] = [.killed, .frozen, .off, .planned]
-    /// The events of servers that elect a successor themselves.
-    private static let elected = managed + [.cutOff]
+    private static let partitions: [Failover.Event] = [.cutOff, .cutOffAndRestarted]
     private static let proxied = managed + [.proxyFrozen, .proxyClosing]
 
     /// The topologies of this build.
@@ -61,20 +60,27 @@ extension Topology {
     }
 
     private static let sentinel = [
-        Topology(name: "sentinel", family: "Sentinel", events: elected) { try SentinelSet(.list(3), in: $0) },
-        Topology(name: "sentinel-two", family: "Sentinel", events: [.off, .cutOff]) {
+        Topology(name: "sentinel", family: "Sentinel", events: managed + partitions) {
+            try SentinelSet(.list(3), in: $0)
+        },
+        Topology(name: "sentinel-two", family: "Sentinel", events: [.off] + partitions) {
             try SentinelSet(.list(2), in: $0)
         },
-        Topology(name: "sentinel-service", family: "Sentinel", events: elected) { try SentinelSet(.service, in: $0) },
-        Topology(name: "sentinel-name", family: "Sentinel", events: [.off, .cutOff]) { try SentinelSet(.name, in: $0) },
+        Topology(name: "sentinel-service", family: "Sentinel", events: managed + partitions) {
+            try SentinelSet(.service, in: $0)
+        },
+        Topology(name: "sentinel-name", family: "Sentinel", events: [.off] + partitions) {
+            try SentinelSet(.name, in: $0)
+        },
     ]
 
     private static let cluster = [
-        Topology(name: "cluster", family: "Redis Cluster", events: elected) {
+        Topology(name: "cluster", family: "Redis Cluster", events: managed + partitions) {
             try ShardedRedis(namesOwner: false, in: $0)
         },
         Topology(
-            name: "cluster-member", family: "Redis Cluster", events: elected, eventsWithNewProcess: [.planned, .cutOff]
+            name: "cluster-member", family: "Redis Cluster", events: managed + partitions,
+            eventsWithNewProcess: [.planned] + partitions
         ) { try ShardedRedis(namesOwner: true, in: $0) },
         Topology(name: "cluster-readable", family: "Redis Cluster", events: [.cutOff]) {
             try ShardedRedis(namesOwner: true, options: ["--cluster-allow-reads-when-down", "yes"], in: $0)
@@ -122,10 +128,10 @@ extension Topology {
     private static var etcd: [Topology] {
         #if Etcd
         [
-            Topology(name: "etcd", family: "etcd", events: elected, canLoseKeys: false) {
+            Topology(name: "etcd", family: "etcd", events: managed + [.cutOff], canLoseKeys: false) {
                 try EtcdMembers(isBehindService: false, in: $0)
             },
-            Topology(name: "etcd-service", family: "etcd", events: elected, canLoseKeys: false) {
+            Topology(name: "etcd-service", family: "etcd", events: managed + [.cutOff], canLoseKeys: false) {
                 try EtcdMembers(isBehindService: true, in: $0)
             },
         ]

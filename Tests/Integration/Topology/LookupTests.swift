@@ -70,6 +70,17 @@ extension LookupTests {
         }
     }
 
+    @Test("A member that serves no keys has no say, but a new process learns the other members from it")
+    func memberIsDown() async throws {
+        let other = try member()
+        let slots = "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$9\r\n127.0.0.1\r\n:\(other.port)\r\n"
+        let named = try HostileServer(.sends(slots + "-CLUSTERDOWN The cluster is down\r\n"))
+        try await withClient { known, loop in
+            let servers = try await find(by: clusterLookup(at: [named], known: known), on: loop)
+            #expect(servers.informant.endpoint == other.endpoint && known.informant == nil)
+        }
+    }
+
     @Test("If all cluster members fail a lookup, the first failure is reported")
     func firstFailure() async throws {
         let named = try HostileServer(.answers(error: "NOPERM"))
@@ -110,8 +121,10 @@ extension LookupTests {
         func list(_ words: String...) -> String {
             "*\(words.count)\r\n" + words.map { "$\($0.count)\r\n\($0)\r\n" }.joined()
         }
-        let counts = list("num-other-sentinels", "2", "num-slaves", "1")
-        return try HostileServer(.sends(list("a", "1") + "+OK \(reached) usable Sentinels\r\n" + counts))
+        let peers = (2...3).map {
+            list("flags", $0 <= reached ? "sentinel" : "s_down", "last-ping-sent", "0", "last-ok-ping-reply", "500")
+        }
+        return try HostileServer(.sends(list("a", "1") + "*2\r\n" + peers.joined() + list("num-slaves", "1")))
     }
 
     private func sentinelLookup(at sentinels: [HostileServer], known: KnownServers) throws -> SentinelLookup {
@@ -130,7 +143,39 @@ extension LookupTests {
                 #expect(servers.isCutOff == !reached.contains(2) && servers.knownReplicas == 1)
             }
         }
-        #expect(sentinels[0].connections.count == 1)
+        // Only the connection to a Sentinel that reaches its peers is used again.
+        #expect(sentinels.prefix(2).map(\.connections.count) == reached.map { $0 == 2 ? 1 : Self.repetitions })
+    }
+
+    @Test("Of two listed Sentinels, the one that reaches its peers decides", arguments: [[1, 2], [2, 1]])
+    func twoSentinels(reached: [Int]) async throws {
+        let sentinels = try reached.map(sentinel(reaching:))
+        try await withClient { known, loop in
+            for _ in 0..<Self.repetitions {
+                let servers = try await find(by: sentinelLookup(at: sentinels, known: known), on: loop)
+                #expect(!servers.isCutOff)
+            }
+        }
+    }
+
+    @Test("The connection to a Sentinel that names no primary is not used again")
+    func uselessSentinel() async throws {
+        let sentinel = try HostileServer(.sends("*-1\r\n*-1\r\n*-1\r\n"))
+        try await withClient { known, loop in
+            for _ in 1...2 { _ = try? await find(by: sentinelLookup(at: [sentinel], known: known), on: loop) }
+        }
+        #expect(sentinel.connections.count == 2)
+    }
+
+    @Test(
+        "A peer counts as reached if it is not down, and has replied since the Sentinel started",
+        arguments: [
+            ("sentinel", "0", "3", 1), ("sentinel", "4000", "5000", 1), ("s_down,sentinel", "9000", "10000", 0),
+            ("sentinel", "2002", "2002", 0), ("sentinel", "2002", "2003", 0), ("sentinel", "-1", "2", 0),
+        ])
+    func peers(flags: String, pingAge: String, replyAge: String, reached: Int) {
+        let fields = ["flags", flags, "last-ping-sent", pingAge, "last-ok-ping-reply", replyAge]
+        #expect(SentinelPeers(.list([.list(fields.map(Reply.text))]))?.reached == reached)
     }
 
     @Test("Access is denied only if most Sentinels deny it", arguments: [1, 2])
