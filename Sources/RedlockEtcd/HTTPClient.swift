@@ -116,8 +116,9 @@ extension HTTPClient {
         unsafe redlock_curl_close_on_exec(libcurl, easy)
         unsafe redlock_curl_set_body(libcurl, easy, body, body.utf8.count)
         // The empty `Expect:` header stops libcurl from waiting for `100 Continue` before it sends a long body.
+        // With `hasleader`, a member that is cut off rejects requests and ends watches, instead of leaving them open.
         request.setHeaders(
-            ["Content-Type: application/json", "Expect:"]
+            ["Content-Type: application/json", "Expect:", "Grpc-Metadata-hasleader: true"]
                 + (server.authorization.map { ["Authorization: \($0)"] } ?? []))
         request.setList([server.connectTo], option: CURLOPT_CONNECT_TO)
         if let limit {

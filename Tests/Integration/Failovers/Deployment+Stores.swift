@@ -174,7 +174,8 @@ struct EtcdMembers: Deployment {
         try await eventually("another member leads", within: Failover.longestOutage) {
             followers.contains(where: Self.leads)
         }
-        // A Service stops using a member whose readiness probe fails, which it does without a majority.
+        // A Service stops using a member that does not reply. A member that is cut off still replies.
+        guard event != .cutOff else { return }
         try await Task.sleep(for: .seconds(5))
         try network.forward(host: 1, to: followers.map(\.port))
     }
