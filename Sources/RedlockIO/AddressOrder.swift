@@ -29,9 +29,9 @@ package struct AddressOrder: Sendable {
         return Array(addresses[(index + 1)...] + addresses[...index])
     }
 
-    /// Records the address to which a dial has connected this socket.
-    package func recordConnection(_ socket: Int32) {
-        guard let host = SocketAddress(peerOf: socket)?.numericHost else { return }
+    /// Records the address that has accepted a dial. Nil stands for a connection that has failed already.
+    package func recordConnection(to peer: SocketAddress?) {
+        let host = peer?.numericHost
         accepted.withLock { $0 = host }
     }
 

@@ -179,7 +179,7 @@ extension RedisSocket {
         guard race.finish(socket) else { return dialNextAddress() }
         endRace()
         descriptor = socket
-        order.recordConnection(socket)
+        order.recordConnection(to: SocketAddress(peerOf: socket))
         do throws(EventLoop.SystemError) {
             watch = try loop.watch(socket, interest: .read) { [self] in handleReadiness(writable: $0) }
         } catch {

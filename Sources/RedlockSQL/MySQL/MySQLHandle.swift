@@ -54,7 +54,11 @@ internal import RedlockPlatform
             throw isRefused ? DialFailure("Connection refused", kind: .refused) : handle.message.outage
         }
         guard unsafe address.tls == nil || libmariadb.mysql_get_ssl_cipher(pointer) != nil else { throw noTLS }
-        KeepAlive.enable(on: unsafe libmariadb.mysql_get_socket(pointer))
+        let socket = unsafe libmariadb.mysql_get_socket(pointer)
+        KeepAlive.enable(on: socket)
+        // libmariadb leaves its socket in blocking mode. With TLS, even its non-blocking calls would then wait for a
+        // silent server, and stop the event loop.
+        if !blocks { _ = fcntl(socket, F_SETFL, O_NONBLOCK) }
         return handle
     }
 
@@ -72,11 +76,11 @@ internal import RedlockPlatform
             while awaited != 0 {
                 var event = wait(for: awaited)
                 if event & MYSQL_WAIT_WRITE != 0 {
-                    let socket = unsafe libmariadb.mysql_get_socket(pointer)
-                    if skipped.contains(SocketAddress(peerOf: socket)?.numericHost) {
+                    let peer = SocketAddress(peerOf: unsafe libmariadb.mysql_get_socket(pointer))
+                    if skipped.contains(peer?.numericHost) {
                         event = MYSQL_WAIT_TIMEOUT
                     } else {
-                        order.recordConnection(socket)
+                        order.recordConnection(to: peer)
                         if address.tls?.acceptsAnyCertificate == true { hangUpUnlessTLSIsOffered() }
                     }
                 }

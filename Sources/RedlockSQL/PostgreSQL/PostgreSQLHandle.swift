@@ -64,7 +64,7 @@ internal import RedlockCore
                 if isAccepted { throw timedOut }
                 return nil
             }
-            if !isAccepted { order.recordConnection(unsafe libpq.PQsocket(pointer)) }
+            if !isAccepted { order.recordConnection(to: SocketAddress(peerOf: unsafe libpq.PQsocket(pointer))) }
             step = unsafe libpq.PQconnectPoll(pointer)
         }
         KeepAlive.enable(on: unsafe libpq.PQsocket(pointer))

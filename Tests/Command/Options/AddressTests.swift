@@ -36,6 +36,20 @@ struct AddressTests {
         #expect(!cluster.nodes[0].text("INFO", "commandstats").contains("cmdstat_client|setname"))
     }
 
+    @Test("A client leaves a first address that accepts connections but is silent, and returns with its next dial")
+    func stall() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let script = """
+            kill -STOP $first
+            exec 7> >(exec $R run r -- cat)
+            until redis-cli -p $port exists r | grep -q 1; do sleep 0.05; done
+            kill -CONT $first; redis-cli -p $port client kill type normal >/dev/null
+            until first exists redlock:node | grep -q 1; do sleep 0.05; done; echo returned
+            exec 7>&-; wait $! || true
+            """
+        try await expect(script, on: cluster, saying: "returned")
+    }
+
     @Test("The subcommands use the second address if the first one does not answer")
     func deadAddress() async throws {
         let script = """

@@ -91,6 +91,19 @@ struct StoreSecurityTests {
     #endif
 
     #if PostgreSQL || MySQL
+    @Test("With TLS, a frozen server does not stop the event loop", arguments: SQLStore.allCases)
+    func frozen(on store: SQLStore) async throws {
+        let server = try await OtherStore.sql(store).start(certificate: pair.certificate, key: pair.key)
+        let (redlock, events) = try Redlock.observed(["\(server.url)?ca=\(authority)"]) { $0.nodeTimeout = .seconds(1) }
+        await events.nodesConnected(1)
+        server.pause()
+        let request = Task { try await redlock.withLock("r", waitingUpTo: .seconds(600)) { _ in } }
+        await events.wait(for: .nodeStalled)
+        server.resume()
+        try await request.value
+        await redlock.shutdown()
+    }
+
     @Test("A mode that prefers TLS uses it if the server offers it", arguments: SQLStore.allCases)
     func preferred(on store: SQLStore) async throws {
         let started = try await OtherStore.sql(store).start(certificate: pair.certificate, key: pair.key)
