@@ -54,6 +54,11 @@ struct Dialer: Sendable {
     /// The start of the newest open connection attempt, or the distant past if none is open.
     var latestStart: Instant { open.last?.startedAt ?? .distantPast }
 
+    /// Whether a connection attempt that began before `dial` is still open, and has not timed out.
+    func hasPending(before dial: Dial) -> Bool {
+        open.contains { $0.startedAt < dial.startedAt && $0.timeoutAt != nil }
+    }
+
     /// Returns the time at which the oldest connection attempt must be cancelled, or the distant future if none is
     /// open.
     func expiry(_ policy: Policy) -> Instant {

@@ -224,6 +224,9 @@ extension Node {
     /// check fails, and the node stays connected.
     private mutating func handleFailure(of dial: Dial, reason: String, kind: Outage, into batch: inout Batch) {
         trust.primaryCheck.recordDial(at: dial.startedAt)
+        // A slow SQL server may reject a fresh dial because the earlier ones use up its connections. They still get
+        // their time.
+        guard !dialer.hasPending(before: dial) else { return dialer.backOff(from: dial.startedAt, at: &batch.context) }
         guard !isConnected else { return failPrimaryCheck(reason: reason, isDenied: kind == .denied, into: &batch) }
         fail(queued.removeAll(), with: .unreachable(reason), into: &batch)
         dialer.backOff(from: dial.startedAt, at: &batch.context)

@@ -57,6 +57,19 @@ struct SlowDialTests {
         }
     }
 
+    @Test("A request survives the rejection of a fresh dial, while the first one to a SQL server is still in time")
+    func rejectedFreshDial() {
+        play { script in
+            let lock = script.acquire()
+            script.advance(by: .seconds(2))
+            script.refuse(script.openDials(0)[1], of: 0, kind: .turnedAway)
+            #expect(script.takeAnswers() == [] && script.openDials(0).count == 1)
+            script.handle(.connected(node: 0, script.openDials(0)[0], script.handshake(of: 0)))
+            script.run(for: .seconds(1))
+            #expect(script.wasGranted(lock))
+        }
+    }
+
     @Test("A new connection's identity check is dated from the end of the DNS lookup", arguments: [0, 5] as [Int64])
     func lookupTime(seconds: Int64) {
         play { script in

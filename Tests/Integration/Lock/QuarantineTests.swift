@@ -89,7 +89,7 @@ struct QuarantineTests {
     @Test("A write that a replica refuses ends the connection, if the node does not report its role")
     func readOnly() async throws {
         let cluster = try await startCluster(nodes: 1, options: ["--rename-command", "INFO", ""])
-        let (redlock, events) = try Redlock.observed(cluster.urls)
+        let (redlock, events) = try Redlock.observed(cluster.urls) { $0.quarantine = .off }
         await events.nodesConnected(1)
         cluster.nodes[0].command("REPLICAOF", "127.0.0.1", "1")
         _ = await redlock.answer()

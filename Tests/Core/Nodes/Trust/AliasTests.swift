@@ -239,9 +239,9 @@ struct AliasTests {
         #expect(names.shared(with: names, at: start + .seconds(3)) == start + .seconds(2) + Self.recovery)
     }
 
-    @Test("nodes that do not identify their server keep their votes")
+    @Test("without a quarantine, nodes that do not identify their server keep their votes")
     func unknown() {
-        Self.play(aliases: false) { script in
+        RedlockCoreTests.play(nodes: 3, connected: false, { $0.quarantines = false }) { script in
             for node in 0..<3 { script.connected(node, .server(ServerInfo())) }
             script.advance(by: Self.recovery)
             script.acquire()

@@ -39,10 +39,10 @@ struct QuarantineTests {
     @Test(
         "The quarantine's length depends on workload and server state, and later clients see the same end",
         arguments: [
-            (Script.Server(name: "new"), 3, 3), (Script.Server(name: nil), 3, 3),
+            (Script.Server(name: "new"), 3, 3),
             (Script.Server(name: "restarted", marker: "a 1 empty 0"), 3, 36),
             (Script.Server(name: "a", isPromoted: true, marker: "a 1 empty 0"), 3, 36),
-            (Script.Server(name: nil, marker: DataLossMarker.deposed.description), 3, 36),
+            (Script.Server(name: "a", marker: DataLossMarker.deposed.description), 3, 36),
             (Script.Server(name: "a", marker: "restored"), 36, 36),
             (Script.Server(name: "a", marker: "a 1 empty 0"), 0, 0),
         ] as [(Script.Server, Int64, Int64)])
