@@ -63,7 +63,10 @@ enum EtcdAnswer {
         case 3 where text.contains("revision of auth store is old"):
             return EtcdFailure(text: words, isSignedOut: true)
         // A member that cannot reach a majority reports the timeout of a write with the code for unknown errors.
-        case 2 where text.contains("deadline exceeded"), 4, 14: return EtcdFailure(text: words, kind: .notReady)
+        // Code 1 comes from a member that is shutting down.
+        case 1,
+            2 where text.contains("deadline exceeded"), 4, 14:
+            return EtcdFailure(text: words, kind: .notReady)
         case 5: return EtcdFailure(text: words, errorKind: .other, isLeaseMissing: true)
         case 7:
             return EtcdFailure(

@@ -405,6 +405,16 @@ struct EtcdTests {
         await waiter.shutdown()
     }
 
+    @Test("A client leaves a member that has lost its majority, without waiting for a request to time out")
+    func noLeader() async throws {
+        let members = try await onOwnThread { Result { try EtcdServer.startedMembers(2) } }.get()
+        let (redlock, events) = try Redlock.observed([members[0].url])
+        await events.nodesConnected(1)
+        await onOwnThread { members[1].kill() }
+        await events.wait { $0.kind == .nodeDisconnected && $0.reason?.contains("no leader") == true }
+        await redlock.shutdown()
+    }
+
     @Test("init, doctor, run and status work on etcd, and the command inherits no etcd socket")
     func command() async throws {
         let server = try await EtcdServer.start(isInitialized: false)

@@ -63,6 +63,7 @@ struct EtcdAnswerTests {
         #expect(failure(#"{"code":14,"message":"etcdserver: no leader"}"#)?.kind == .notReady)
         #expect(failure(#"{"error":{"grpc_code":14,"message":"no leader"}}"#, status: 200)?.kind == .notReady)
         #expect(failure(#"{"code":2,"message":"context deadline exceeded"}"#)?.kind == .notReady)
+        #expect(failure(#"{"code":1,"message":"grpc: the client connection is closing"}"#)?.kind == .notReady)
         #expect(failure("{}", status: 302)?.text == "etcd returned an error without a message")
         #expect(failure(#"{"code":2,"message":"\u001b[2J"}"#)?.text.contains("\u{1b}") == false)
     }
