@@ -43,7 +43,8 @@ final class RedisNodeConnection {
         case .single where !known.isCluster:
             open(at: address, keys: keys)
         case .single, .cluster:
-            findOwner()
+            let keys = keys.onCluster
+            find(by: ClusterLookup(of: keys, at: address, known: known), keys: keys)
         }
     }
 
@@ -62,13 +63,6 @@ final class RedisNodeConnection {
         let handler = handler
         close(discardUnsent: true)
         handler?(.closed(reason: failure.reason, kind: failure.kind))
-    }
-
-    private func findOwner(doubting doubted: NodeAddress.Endpoint? = nil) {
-        let keys = keys.onCluster
-        let lookup = ClusterLookup(
-            of: keys, at: address, known: known, isReadOnly: purpose == .reading, doubting: doubted)
-        find(by: lookup, keys: keys)
     }
 
     private func find(by lookup: any Lookup, keys: KeySpace) {
@@ -136,10 +130,6 @@ final class RedisNodeConnection {
             close(discardUnsent: false)
             return open(handler)
         }
-        if let servers, needsSecondOpinion(servers, handshake: handshake) {
-            self.serverConnection.take()?.close(discardUnsent: false)
-            return findOwner(doubting: servers.primary.endpoint)
-        }
         if let servers, servers.isCutOff, case .success(let serverInfo) = handshake.primary,
             serverInfo.replicas?.following ?? 0 < max(servers.knownReplicas, serverInfo.replicas?.listed ?? 0)
         {
@@ -153,16 +143,6 @@ final class RedisNodeConnection {
             return handler(.connected(handshake))
         }
         checkPartitions(of: serverConnection.keys, before: handshake)
-    }
-
-    /// Whether a cluster member that has named itself as the owner may be cut off without knowing it.
-    ///
-    /// A member that restarts during a partition serves by its old configuration for a whole `cluster-node-timeout`,
-    /// even if its replica has been promoted. So for two minutes after a restart, another member must name the owner.
-    private func needsSecondOpinion(_ servers: Servers, handshake: Handshake) -> Bool {
-        guard servers.isOwnClaim, case .server(let info) = handshake, let uptime = info.uptime else { return false }
-        let hasRestarted = uptime < Limits.failoverSuspicion && info.ownMarker?.cause != .declaredEmpty
-        return hasRestarted && known.members.count > 1
     }
 
     private func checkPartitions(of keys: KeySpace, before handshake: Handshake) {

@@ -80,8 +80,6 @@ package struct Servers: Sendable {
     var isCutOff = false
     /// The number of Sentinels that the reporting Sentinel reaches, including itself; nil for a cluster.
     package var reachedSentinels: Int?
-    /// Whether the reporting cluster member has named itself as the primary. False for a second opinion, which is final.
-    var isOwnClaim = false
     /// The cluster member that stores the number of partitions; nil unless the node is a cluster.
     var keeperOfCount: NodeAddress?
     /// The number of shards; nil unless the node is a cluster.

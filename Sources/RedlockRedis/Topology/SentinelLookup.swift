@@ -10,9 +10,13 @@ internal import RedlockPlatform
 ///
 /// The URL may list only some of the Sentinels, or one address for all of them. A Sentinel counts as cut off if it
 /// reaches fewer than half of all Sentinels (``SentinelPeers``). If only cut-off Sentinels report a primary, the lookup
-/// first waits for the other listed Sentinels. It uses that primary as a last resort, and only while all its replicas
+/// waits 0.5 s for the other listed Sentinels. It uses that primary as a last resort, and only while all its replicas
 /// follow it.
 final class SentinelLookup: Lookup {
+    /// How long the lookup waits for a Sentinel that is not cut off. Sentinels also seem cut off if they remember
+    /// replaced peers, so one that hangs must not hold up the lookup.
+    private static let patience = Nanoseconds.milliseconds(500)
+
     private let address: NodeAddress
     private let name: String
     private let known: KnownServers
@@ -67,18 +71,23 @@ final class SentinelLookup: Lookup {
             known.sentinel(at: index).retire()
             failures.append(error)
         }
-        decide()
+        decide(hasWaited: false)
     }
 
-    private func decide() {
+    private func decide(hasWaited: Bool) {
         let all = address.members.count
         let needed = (all + 1) / 2
         let isComplete = named.count + failures.count == all
         let agreed = named.filter { one in named.count { $0.primary.endpoint == one.primary.endpoint } >= needed }
-        if let servers = agreed.first(where: { !$0.isCutOff }) ?? (isComplete ? agreed.first : nil) {
+        if let servers = agreed.first(where: { !$0.isCutOff }) ?? (isComplete || hasWaited ? agreed.first : nil) {
             known.replicas = servers.knownReplicas
             known.sentinelWatch.record(servers, askedAt: startedAt)
             end(with: .success(servers))
+        } else if !agreed.isEmpty {
+            let loop = known.connectors.loop
+            loop.perform(at: loop.time.nanoseconds + Self.patience.count) { [self] in
+                if finish != nil { decide(hasWaited: true) }
+            }
         } else if isComplete {
             let reasons = failures.map(\.reason) + named.map { "one Sentinel reports \($0.primary.endpoint)" }
             let reason = "\(needed) of \(all) Sentinels must agree on the primary (\(reasons.joined(separator: "; ")))"

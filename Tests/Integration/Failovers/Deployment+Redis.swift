@@ -82,6 +82,8 @@ struct SentinelSet: Deployment {
         try set.waitUntilWatched()
         // Only the second Sentinel can begin a failover. The others still vote, but cannot split the election.
         for index in [0, 2] { set.sentinels.nodes[index].command("SENTINEL", "SET", "main", "quorum", "4") }
+        // The first Sentinel keeps the default, so it is slow to notice that its peers do not reply.
+        set.sentinels.nodes[0].command("SENTINEL", "SET", "main", "down-after-milliseconds", "30000")
         switch access {
         case .list: break
         case .service:
@@ -116,15 +118,18 @@ struct SentinelSet: Deployment {
 
     func failOver(after event: Failover.Event) async throws {
         if event == .planned { try set.failOver() }
+        if event == .frozenAndCutOff { set.sentinels.nodes[0].pause() }
         // A Service stops using a machine that is gone.
         if event == .off, case .service = access { try network.forward(host: 1, to: Array(sentinels.dropFirst())) }
         try await eventually("the other Sentinels name the replica", within: Failover.longestOutage) {
             set.sentinels.nodes.dropFirst().allSatisfy { $0.text("INFO", "sentinel").contains(":\(successor.port),") }
         }
-        guard event == .cutOffAndRestarted else { return }
-        // With its default setting, a Sentinel takes 30 s to notice that its peers do not reply.
-        set.sentinels.nodes[0].command("SENTINEL", "SET", "main", "down-after-milliseconds", "30000")
-        for node in [set.servers.nodes[0], set.sentinels.nodes[0]] { try node.restart() }
+        let nodes = [set.servers.nodes[0], set.sentinels.nodes[0]]
+        switch event {
+        case .cutOffAndRestarted: for node in nodes { try node.restart() }
+        case .frozenAndCutOff: for node in nodes { node.resume() }
+        default: return
+        }
         try #require(set.sentinels.nodes[0].text("INFO", "sentinel").contains(":\(primary.port),"))
     }
 }
@@ -142,9 +147,9 @@ struct ShardedRedis: Deployment {
     let url: String
 
     /// - Parameter namesOwner: Whether the URL names only the member that has the locks, instead of three members.
-    init(namesOwner: Bool, options: [String] = [], in network: Network) throws {
+    init(namesOwner: Bool, in network: Network) throws {
         self.network = network
-        cluster = try LocalShards(hasReplicas: true, nodeTimeout: detectionTime, options: options)
+        cluster = try LocalShards(hasReplicas: true, nodeTimeout: detectionTime)
         owner = try cluster.owner(of: Self.key)
         replica = try #require(cluster.replica(of: owner))
         let hosts = cluster.primaries.map { "127.0.0.1:\($0.port)" }.joined(separator: ",")
@@ -167,10 +172,13 @@ struct ShardedRedis: Deployment {
     func failOver(after event: Failover.Event) async throws {
         if event == .planned { replica.command("CLUSTER", "FAILOVER") }
         try await eventually("the replica is promoted", within: Failover.longestOutage) { replica.isPrimary }
-        guard event == .cutOffAndRestarted else { return }
+        switch event {
+        case .cutOffAndRestarted: try owner.restart()
+        case .frozenAndCutOff: owner.resume()
+        default: return
+        }
         // With its default setting, a member serves for 15 s before it notices that its peers do not reply.
-        try owner.restart()
         owner.command("CONFIG", "SET", "cluster-node-timeout", "15000")
-        try await eventually("the old owner serves") { owner.command("EXISTS", Self.key) == .integer(0) }
+        try await eventually("the old owner serves") { owner.command("EXISTS", "{redlock}") == .integer(0) }
     }
 }

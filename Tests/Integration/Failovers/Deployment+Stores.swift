@@ -78,14 +78,17 @@ extension MySQLServer: Stoppable {}
 struct ReplicatedMySQL: Deployment {
     private let old: MySQLServer
     private let new: MySQLServer
+    private let usesTLS: Bool
 
-    init(_ product: MySQLServer.Product) async throws {
+    /// - Parameter usesTLS: Only for MySQL, which makes its own certificate.
+    init(_ product: MySQLServer.Product, usesTLS: Bool = false) async throws {
+        self.usesTLS = usesTLS
         old = try MySQLServer.started(product, settings: ["--log-bin"])
         let standby = try await old.standby()
         new = try #require(standby as? MySQLServer)
     }
 
-    var url: String { old.url() }
+    var url: String { old.url() + (usesTLS ? "?ssl-mode=REQUIRED" : "") }
     var primary: any Stoppable { old }
     var successor: any Stoppable { new }
     var successorHasKey: Bool { new.value(of: Contender.resource) != nil }

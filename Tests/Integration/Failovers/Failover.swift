@@ -20,6 +20,8 @@ struct Failover: Sendable {
         case cutOff = "cut-off"
         /// The same, and after the failover that machine's servers restart with their old configuration.
         case cutOffAndRestarted = "cut-off-restarted"
+        /// The same, but that machine's servers are frozen until after the failover.
+        case frozenAndCutOff = "cut-off-resumed"
         case planned
         /// The primary stays healthy. Two proxies before it share a name, and the first one stops forwarding.
         case proxyFrozen = "proxy-frozen"
@@ -118,7 +120,8 @@ extension Failover {
         case .killed: deployment.primary.kill()
         case .frozen: deployment.primary.pause()
         case .off: try network.powerOff(deployment.machine)
-        case .cutOff, .cutOffAndRestarted:
+        case .cutOff, .cutOffAndRestarted, .frozenAndCutOff:
+            if event == .frozenAndCutOff { deployment.primary.pause() }
             try network.block(deployment.machine, from: deployment.peers)
             try network.block(deployment.peers, from: deployment.machine)
         case .planned: break
@@ -146,7 +149,7 @@ extension Failover {
     /// Checks that the old primary is in the state that the event stands for.
     private func checkPremise(of deployment: any Deployment) throws {
         guard event != .planned else { return }
-        let shouldReply = [.cutOff, .cutOffAndRestarted].contains(event) || event.hitsProxy
+        let shouldReply = ![.killed, .frozen, .off].contains(event)
         try check(
             deployment.primary.replies == shouldReply,
             else: "premise: the old primary \(shouldReply ? "is silent" : "replies")")

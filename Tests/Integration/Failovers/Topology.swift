@@ -31,7 +31,7 @@ extension Topology {
     /// The events of servers that an operator or a script fails over. A cut-off primary of this kind stays writable,
     /// which the checklist forbids.
     private static let managed: [Failover.Event] = [.killed, .frozen, .off, .planned]
-    private static let partitions: [Failover.Event] = [.cutOff, .cutOffAndRestarted]
+    private static let partitions: [Failover.Event] = [.cutOff, .cutOffAndRestarted, .frozenAndCutOff]
     private static let proxied = managed + [.proxyFrozen, .proxyClosing]
 
     /// The topologies of this build.
@@ -82,9 +82,6 @@ extension Topology {
             name: "cluster-member", family: "Redis Cluster", events: managed + partitions,
             eventsWithNewProcess: [.planned] + partitions
         ) { try ShardedRedis(namesOwner: true, in: $0) },
-        Topology(name: "cluster-readable", family: "Redis Cluster", events: [.cutOff]) {
-            try ShardedRedis(namesOwner: true, options: ["--cluster-allow-reads-when-down", "yes"], in: $0)
-        },
     ]
 
     private static var postgreSQL: [Topology] {
@@ -115,6 +112,9 @@ extension Topology {
             Topology(
                 name: "mysql", family: "MySQL", events: proxied, isInstalled: MySQLServer.Product.mySQL.isInstalled
             ) { _ in try await ReplicatedMySQL(.mySQL) },
+            Topology(
+                name: "mysql-tls", family: "MySQL", events: proxied, isInstalled: MySQLServer.Product.mySQL.isInstalled
+            ) { _ in try await ReplicatedMySQL(.mySQL, usesTLS: true) },
             Topology(
                 name: "galera", family: "Galera", events: proxied + [.cutOff], canLoseKeys: false,
                 isInstalled: GaleraMember.isInstalled

@@ -169,8 +169,8 @@ final class HostileServer: Sendable {
             case .redirects(let word):
                 for command in commands(text) {
                     let slots = "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$0\r\n\r\n:\(port)"
-                    let answer =
-                        command.contains("SLOTS") ? slots : command.contains("redlock") ? "-\(word) 1 :\(port)" : "+OK"
+                    let answers = [("SLOTS", slots), ("NODES", "$0\r\n"), ("redlock", "-\(word) 1 :\(port)")]
+                    let answer = answers.first { command.contains($0.0) }?.1 ?? "+OK"
                     guard send(answer + "\r\n", to: connection) else { return }
                 }
             case .complains(let text):

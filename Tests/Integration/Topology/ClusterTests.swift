@@ -54,6 +54,15 @@ struct ClusterTests {
         for redlock in [holder, other] { await redlock.shutdown() }
     }
 
+    @Test("A user who may not run CLUSTER NODES is refused, and the advice helps")
+    func withoutNodes() async throws {
+        let cluster = try await LocalShards.start(shards: 1)
+        cluster.servers.onAll("ACL", "SETUSER", "default", "-cluster|nodes")
+        try await cluster.expect("$RUN r -- true", exits: 69, saying: "add +cluster|nodes")
+        cluster.servers.onAll("ACL", "SETUSER", "default", "+cluster|nodes")
+        try await cluster.expect("$RUN r -- true")
+    }
+
     @Test("Another client's hash-tagged key blocks the lock on a cluster, even if the user may not run INFO")
     func keys() async throws {
         let cluster = try await LocalShards.start(shards: 2)

@@ -70,15 +70,31 @@ extension LookupTests {
         }
     }
 
-    @Test("A member that serves no keys has no say, but a new process learns the other members from it")
-    func memberIsDown() async throws {
+    @Test("A member that is cut off has no say, but a new process learns the other members from it")
+    func memberIsCutOff() async throws {
         let other = try member()
         let slots = "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$9\r\n127.0.0.1\r\n:\(other.port)\r\n"
-        let named = try HostileServer(.sends(slots + "-CLUSTERDOWN The cluster is down\r\n"))
+        let nodes = "a :1@2 master - 1700000000000 0 1 connected 0-16383\n"
+        let named = try HostileServer(.sends(slots + "$\(nodes.count)\r\n\(nodes)\r\n"))
         try await withClient { known, loop in
             let servers = try await find(by: clusterLookup(at: [named], known: known), on: loop)
             #expect(servers.informant.endpoint == other.endpoint && known.informant == nil)
         }
+    }
+
+    @Test(
+        "A member is cut off if more than half of the primaries with slots have not answered its last ping",
+        arguments: [
+            ([0, 0], false), ([0, 7], false), ([7, 7], true), ([7], false), ([0, 7, 7], false), ([], false),
+        ])
+    func clusterPeers(pings: [Int], isCutOff: Bool) {
+        let lines =
+            [
+                "a :1@2 myself,master - 7 0 1 connected 0", "b :1@2 slave a 0 0 1 connected",
+                "c :1@2 master - 0 0 1 connected",
+            ]
+            + pings.map { "d :1@2 master - \($0) 0 1 connected 1-9 11" }
+        #expect(ClusterPeers(lines.joined(separator: "\n")).isCutOff == isCutOff)
     }
 
     @Test("If all cluster members fail a lookup, the first failure is reported")
@@ -158,6 +174,15 @@ extension LookupTests {
         }
     }
 
+    @Test("A Sentinel that hangs does not hold up two that agree, even if they seem to be cut off")
+    func hungSentinel() async throws {
+        let sentinels = [try sentinel(reaching: 1), try sentinel(reaching: 1), try HostileServer(.sends(""))]
+        try await withClient { known, loop in
+            let servers = try await find(by: sentinelLookup(at: sentinels, known: known), on: loop)
+            #expect(servers.isCutOff)
+        }
+    }
+
     @Test("The connection to a Sentinel that names no primary is not used again")
     func uselessSentinel() async throws {
         let sentinel = try HostileServer(.sends("*-1\r\n*-1\r\n*-1\r\n"))
@@ -168,9 +193,10 @@ extension LookupTests {
     }
 
     @Test(
-        "A peer counts as reached if it is not down, and has replied since the Sentinel started",
+        "A peer counts as reached if it has really replied in the last 3 s, and is not marked as down",
         arguments: [
-            ("sentinel", "0", "3", 1), ("sentinel", "4000", "5000", 1), ("s_down,sentinel", "9000", "10000", 0),
+            ("sentinel", "0", "3", 1), ("sentinel", "2000", "3000", 1), ("sentinel", "5", "3001", 0),
+            ("s_down,sentinel", "900", "1000", 0),
             ("sentinel", "2002", "2002", 0), ("sentinel", "2002", "2003", 0), ("sentinel", "-1", "2", 0),
         ])
     func peers(flags: String, pingAge: String, replyAge: String, reached: Int) {
