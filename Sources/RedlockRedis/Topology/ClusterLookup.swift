@@ -61,7 +61,7 @@ final class ClusterLookup: Lookup {
     }
 
     private func ask(_ member: NodeAddress, isOfURL: Bool) -> Query {
-        let questions = ["SLOTS", "NODES"].map { ["CLUSTER", $0].words }
+        let questions = [["CLUSTER", "SLOTS"], ["CLUSTER", "NODES"], ["INFO", "server"]].map(\.words)
         let order = isOfURL ? known.addressOrder : AddressOrder()
         let query = Query(questions, at: member, by: known.connectors, order: order)
         unanswered += 1
@@ -86,7 +86,7 @@ final class ClusterLookup: Lookup {
             let advice = "add +cluster|nodes to the user's ACL"
             throw ConnectionFailure("\(member): cannot check its connectivity to its peers; \(advice)", kind: .denied)
         }
-        let peers = ClusterPeers(nodes)
+        let peers = ClusterPeers(nodes: nodes, info: replies[2])
         guard peers.isCutOff else { return map }
         // The member still knows the addresses of its peers, which a new process cannot learn elsewhere.
         if known.members.isEmpty {

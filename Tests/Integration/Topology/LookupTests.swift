@@ -75,7 +75,7 @@ extension LookupTests {
         let other = try member()
         let slots = "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$9\r\n127.0.0.1\r\n:\(other.port)\r\n"
         let nodes = "a :1@2 master - 1700000000000 0 1 connected 0-16383\n"
-        let named = try HostileServer(.sends(slots + "$\(nodes.count)\r\n\(nodes)\r\n"))
+        let named = try HostileServer(.sends(slots + "$\(nodes.count)\r\n\(nodes)\r\n+OK\r\n"))
         try await withClient { known, loop in
             let servers = try await find(by: clusterLookup(at: [named], known: known), on: loop)
             #expect(servers.informant.endpoint == other.endpoint && known.informant == nil)
@@ -94,7 +94,15 @@ extension LookupTests {
                 "c :1@2 master - 0 0 1 connected",
             ]
             + pings.map { "d :1@2 master - \($0) 0 1 connected 1-9 11" }
-        #expect(ClusterPeers(lines.joined(separator: "\n")).isCutOff == isCutOff)
+        #expect(ClusterPeers(nodes: lines.joined(separator: "\n"), info: .null).isCutOff == isCutOff)
+    }
+
+    @Test(
+        "For two minutes after a member's start at 100 s, only pongs from 102 s on show that it reaches a primary",
+        arguments: [(5, 101_999, 0), (5, 102_000, 1), (119, 100_500, 0), (120, 100_500, 1), (-5, 95_000, 1)])
+    func restartedMember(uptime: Int, pong: Int, reached: Int) {
+        let info = Reply.text("server_time_usec:\(100 + uptime)900000\r\nuptime_in_seconds:\(uptime)\r\n")
+        #expect(ClusterPeers(nodes: "a :1@2 master - 0 \(pong) 1 connected 0", info: info).reached == reached)
     }
 
     @Test("If all cluster members fail a lookup, the first failure is reported")
