@@ -62,8 +62,6 @@ struct Node: Sendable {
         listener = Listener(node: index)
     }
 
-    private var isIdle: Bool { if case .idle = state { true } else { false } }
-
     var isConnected: Bool { if case .connected = state { true } else { false } }
 
     var connectionID: ConnectionID? { if case .connected(let connection) = state { connection.id } else { nil } }
@@ -172,7 +170,7 @@ extension Node {
 extension Node {
     /// Starts the first connection attempt, if the node is idle.
     mutating func start(_ batch: inout Batch) {
-        guard isIdle else { return }
+        guard case .idle = state else { return }
         state = .starting(until: batch.now + batch.policy.dialTimeout(of: index))
         dialer.dial(&batch)
     }
@@ -317,7 +315,8 @@ extension Node {
         let inAnyState = min(ofDials, min(trust.deadline, outbox.unreplicatedUntil ?? .distantFuture))
         switch state {
         case .idle: return .distantFuture
-        case .starting, .disconnected: return min(inAnyState, dialer.lateAt ?? dialer.retryAt)
+        case .starting: return inAnyState
+        case .disconnected: return min(inAnyState, dialer.lateAt ?? dialer.retryAt)
         case .connected:
             let timeout = min(nextTimeout(policy), inFlight.silenceDeadline(policy))
             return min(
@@ -340,7 +339,7 @@ extension Node {
             dialer.endOldest(&batch)
         } else if isConnected {
             return handleConnectionTimer(isHolding: isHolding, receivedUntil: receivedUntil, into: &batch)
-        } else if !isIdle, dialer.lateAt == nil, dialer.retryAt <= batch.now {
+        } else if downtime != nil, dialer.lateAt == nil, dialer.retryAt <= batch.now {
             dialer.dial(&batch)
         } else {
             return false

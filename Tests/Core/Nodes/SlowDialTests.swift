@@ -10,6 +10,12 @@ struct SlowDialTests {
         RedlockCoreTests.play(nodes: stores.count, stores: stores, connected: false, checks: .scripted, script: script)
     }
 
+    private func disconnectAndRedial(_ script: Script) {
+        script.run(for: .seconds(1))
+        script.disconnect(0)
+        script.advance(by: ReconnectBackoff.firstDelay)
+    }
+
     private func handshake(_ script: Script, lookupTime: Nanoseconds) -> Handshake {
         guard case .server(var serverInfo) = script.handshake(of: 0) else { return .unfit("no server") }
         serverInfo.replicas = .lagging
@@ -17,20 +23,26 @@ struct SlowDialTests {
         return .server(serverInfo)
     }
 
-    @Test("On every store, a fresh dial begins every 2 s. The first one fails after 2 s, but on SQL after 10 s")
-    func timeouts() {
+    @Test("The first dial of a process gets 10 s on SQL, and the connect timeout on Redis and etcd, also in one list")
+    func firstDial() {
         play(on: [.redis, .etcd, .postgreSQL, .mariaDB]) { script in
-            func failed() -> [Int] {
-                script.reports.compactMap { if case .disconnected(let node, _, _) = $0 { node } else { nil } }
-            }
-            script.advance(by: .milliseconds(1_999))
-            #expect((0..<4).map(script.dials) == [1, 1, 1, 1] && failed() == [])
-            script.advance(by: .milliseconds(1))
-            #expect((0..<4).map(script.dials) == [2, 2, 2, 2] && failed() == [0, 1])
+            script.advance(by: .seconds(2))
+            #expect((0..<4).map(script.dials) == [2, 2, 1, 1])
             script.advance(by: .milliseconds(7_999))
-            #expect((0..<4).map(script.dials) == [5, 5, 5, 5] && failed() == [0, 1])
+            #expect((2..<4).map(script.dials) == [1, 1])
             script.advance(by: .milliseconds(1))
-            #expect(failed() == [0, 1, 2, 3])
+            #expect((2..<4).map(script.dials) == [2, 2])
+        }
+    }
+
+    @Test("After a connection to a SQL server has ended, a fresh dial begins every 2 s, and the oldest stays open")
+    func redial() {
+        play { script in
+            disconnectAndRedial(script)
+            script.advance(by: .milliseconds(1_900))
+            #expect(script.openDials(0).map(\.number) == [2])
+            script.advance(by: .seconds(7))
+            #expect(script.openDials(0).map(\.number) == [2, 4, 5, 6])
         }
     }
 
@@ -57,12 +69,13 @@ struct SlowDialTests {
         }
     }
 
-    @Test("A request survives the rejection of a fresh dial, while the first one to a SQL server is still in time")
+    @Test("A request that waits for a slow login to a SQL server survives the rejection of a fresh dial")
     func rejectedFreshDial() {
         play { script in
+            disconnectAndRedial(script)
             let lock = script.acquire()
             script.advance(by: .seconds(2))
-            script.refuse(script.openDials(0)[1], of: 0, kind: .turnedAway)
+            script.refuse(script.openDials(0)[1], of: 0, kind: .denied)
             #expect(script.takeAnswers() == [] && script.openDials(0).count == 1)
             script.handle(.connected(node: 0, script.openDials(0)[0], script.handshake(of: 0)))
             script.run(for: .seconds(1))
