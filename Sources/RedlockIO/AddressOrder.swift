@@ -8,7 +8,10 @@ internal import RedlockPlatform
 /// the same address.
 ///
 /// The rule: *use the resolver's order. If an address accepted a dial, but no working server has answered there, the
-/// next dial begins with the following address, and tries that one last.*
+/// next dial begins with the following address.*
+///
+/// A dial in progress looks like one that has failed. So one order must serve only dials that begin after the previous
+/// one has ended or is late. Subscriptions and lookups have their own.
 ///
 /// For example, A is frozen and B is healthy. A accepts a dial at 0 s, and the dial at 2 s succeeds on B. The regular
 /// dial at 18 s begins with A again.

@@ -127,6 +127,7 @@ final class RedisNodeConnection {
         guard let serverConnection, let handler else { return }
         if serverConnection.isCluster, servers == nil {
             known.isCluster = true
+            known.addressOrder = AddressOrder()
             close(discardUnsent: false)
             return open(handler)
         }

@@ -62,14 +62,17 @@ final class ClusterLookup: Lookup {
 
     private func ask(_ member: NodeAddress, isOfURL: Bool) -> Query {
         let questions = [["CLUSTER", "SLOTS"], ["CLUSTER", "NODES"], ["INFO", "server"]].map(\.words)
-        let order = isOfURL ? known.addressOrder : AddressOrder()
+        let order = isOfURL ? known.lookupOrder : AddressOrder()
         let query = Query(questions, at: member, by: known.connectors, order: order)
         unanswered += 1
         query.start { [self] replies in
             unanswered -= 1
             do throws(ConnectionFailure) {
                 let map = try slotMap(in: try replies.get(), of: member)
-                if isOfURL { known.informant = member.endpoint }
+                if isOfURL {
+                    known.informant = member.endpoint
+                    known.lookupOrder = AddressOrder()
+                }
                 try use(map, from: member)
             } catch {
                 firstFailure = firstFailure ?? error
@@ -83,8 +86,7 @@ final class ClusterLookup: Lookup {
     private func slotMap(in replies: [Reply], of member: NodeAddress) throws(ConnectionFailure) -> SlotMap {
         let map = try SlotMap(replies[0], from: member.endpoint)
         guard case .text(let nodes) = replies[1] else {
-            let advice = "add +cluster|nodes to the user's ACL"
-            throw ConnectionFailure("\(member): cannot check its connectivity to its peers; \(advice)", kind: .denied)
+            throw Self.failure(ofNodes: replies[1], from: member)
         }
         let peers = ClusterPeers(nodes: nodes, info: replies[2])
         guard peers.isCutOff else { return map }
@@ -95,6 +97,16 @@ final class ClusterLookup: Lookup {
         }
         throw ConnectionFailure(
             "\(member) reaches only \(peers.reached) of the cluster's \(peers.primaries) primaries", kind: .notReady)
+    }
+
+    private static func failure(ofNodes reply: Reply, from member: NodeAddress) -> ConnectionFailure {
+        guard !reply.isDenial else {
+            let advice = "add +cluster|nodes to the user's ACL"
+            return ConnectionFailure("\(member): cannot check its connectivity to its peers; \(advice)", kind: .denied)
+        }
+        // Some versions answer CLUSTER SLOTS while they load their data, but not CLUSTER NODES.
+        return ConnectionFailure(
+            "\(member): CLUSTER NODES: \(reply.transientError ?? "unexpected reply")", kind: .notReady)
     }
 
     private func use(_ map: SlotMap, from member: NodeAddress) throws(ConnectionFailure) {

@@ -7,8 +7,8 @@ internal import RedlockCore
 /// failover. The rule: *a primary counts as reached only if it has answered the member's last ping, and has been heard
 /// from since the member started.*
 ///
-/// A healthy member is rarely taken for cut off, because that needs pings in flight to most primaries at once. The
-/// lookup then just asks another member.
+/// A healthy member is taken for cut off in its first seconds, or if it has pings in flight to most primaries at once,
+/// which is rare. The lookup then just asks another member.
 struct ClusterPeers {
     /// The number of primaries that serve slots. A failover needs the votes of more than half of them.
     let primaries: Int
@@ -29,8 +29,8 @@ struct ClusterPeers {
 
     /// Returns the time from which a pong proves contact, in milliseconds since 1970 on the member's clock.
     ///
-    /// A member that starts records a pong from every peer, and takes seconds to ping them all. After two minutes, its
-    /// pings are proof enough, and a clock that was set back cannot discredit it.
+    /// A member that starts lists the time of its start as the last pong of every peer, and takes seconds to ping them
+    /// all. After two minutes, its pings are proof enough, and a clock that was set back cannot discredit it.
     private static func earliestRealPong(info: Reply) -> Int64 {
         guard case .text(let text) = info, case let info = InfoText(text),
             let now = info["server_time_usec"].flatMap({ Int64($0) }),

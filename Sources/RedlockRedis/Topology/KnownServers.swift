@@ -9,8 +9,10 @@ final class KnownServers {
     static let lookupsPerSecond = 20
 
     let connectors: Connectors
-    /// The order of a name's addresses for the next command connection, and for its cluster lookup.
+    /// The order of a name's addresses for the next command connection.
     var addressOrder = AddressOrder()
+    /// The order of the addresses of the URL's host for the next cluster lookup.
+    var lookupOrder = AddressOrder()
     /// Whether the server of a single-server URL has turned out to be a cluster member. If so, the URL is treated as a
     /// cluster URL.
     var isCluster = false

@@ -105,6 +105,16 @@ extension LookupTests {
         #expect(ClusterPeers(nodes: "a :1@2 master - 0 \(pong) 1 connected 0", info: info).reached == reached)
     }
 
+    @Test("A member that answers CLUSTER SLOTS while it loads its data is not ready, and does not deny access")
+    func loadingMember() async throws {
+        let named = try HostileServer(.sends("*0\r\n-LOADING Redis is loading\r\n+OK\r\n"))
+        try await withClient { known, loop in
+            let lookup = try clusterLookup(at: [named], known: known)
+            let failure = await #expect(throws: ConnectionFailure.self) { try await find(by: lookup, on: loop) }
+            #expect(failure?.kind == .notReady)
+        }
+    }
+
     @Test("If all cluster members fail a lookup, the first failure is reported")
     func firstFailure() async throws {
         let named = try HostileServer(.answers(error: "NOPERM"))
