@@ -62,11 +62,10 @@ enum EtcdAnswer {
         // Users or roles have changed since the client authenticated.
         case 3 where text.contains("revision of auth store is old"):
             return EtcdFailure(text: words, isSignedOut: true)
+        // The request was cancelled by a shutdown, has timed out, or found the member unavailable.
+        case 1, 4, 14: return EtcdFailure(text: words, kind: .notReady)
         // A member that cannot reach a majority reports the timeout of a write with the code for unknown errors.
-        // Code 1 comes from a member that is shutting down.
-        case 1,
-            2 where text.contains("deadline exceeded"), 4, 14:
-            return EtcdFailure(text: words, kind: .notReady)
+        case 2 where text.contains("deadline exceeded"): return EtcdFailure(text: words, kind: .notReady)
         case 5: return EtcdFailure(text: words, errorKind: .other, isLeaseMissing: true)
         case 7:
             return EtcdFailure(

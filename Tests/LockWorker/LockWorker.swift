@@ -113,6 +113,8 @@ struct LockWorker {
                 try await redlock.withLock("first", waitingUpTo: wait) { _ in }
                 answer("connected")
                 _ = StandardInput.line()
+                let events = redlock.events()
+                Task { await reportWaiting(events) }
             }
             if isFenced {
                 try await redlock.withLock("invoice", .fenced, waitingUpTo: wait) {
@@ -125,6 +127,14 @@ struct LockWorker {
         } catch {
             answer("\(error)")
             exit(1)
+        }
+    }
+
+    /// Prints `waiting` at the first retry, and the warnings, which no longer go to standard error.
+    private static func reportWaiting(_ events: Redlock.Events) async {
+        for await event in events {
+            if event.kind == .retry, event.attempt == 1 { answer("waiting") }
+            if event.severity >= .warning { answer("\(event)") }
         }
     }
 

@@ -54,7 +54,9 @@ struct FindingTests {
         Case(.notServing, .problem, costsVote: true, "is currently unavailable (INFO: no upstream host)") {
             $0.refusals["+info"] = "no upstream host"
         },
-        Case(.unidentified, .problem, "run_id") { ($0.server["run_id"], $0.replication["master_replid"]) = (nil, "") },
+        Case(.unidentified, .problem, costsVote: true, "run_id") {
+            ($0.server["run_id"], $0.replication["master_replid"]) = (nil, "")
+        },
         Case(.evicts, .warning, "allkeys-lru, at 100 MB") {
             $0.memory["maxmemory_policy"] = "allkeys-lru"; $0.memory["maxmemory"] = "104857600"
         },

@@ -12,6 +12,8 @@ final class Contender: Sendable {
         case starting
         /// It has connected, by taking and releasing another lock.
         case connected
+        /// It has found the lock held.
+        case waiting
         case holding(token: Int64?)
         case ended(ChildProcess.Status)
     }
@@ -42,6 +44,7 @@ final class Contender: Sendable {
                 progress.withLock { progress in
                     switch line.split(separator: " ").first {
                     case "connected": progress.state = .connected
+                    case "waiting" where progress.state == .connected: progress.state = .waiting
                     case "held": progress.state = .holding(token: Int64(line.dropFirst("held ".count)))
                     default: progress.messages.append(line)
                     }
@@ -64,6 +67,11 @@ final class Contender: Sendable {
 
     func waitUntilConnected() async throws { try await eventually("\(role) connects") { state == .connected } }
 
-    func begin() { conversation.write("begin") }
+    /// Lets a request that has connected ask for the lock. Returns once it has been answered.
+    func begin() async throws {
+        conversation.write("begin")
+        try await eventually("\(role) asks for the lock") { state != .connected }
+    }
+
     func finish() { conversation.write("finish") }
 }

@@ -51,11 +51,14 @@ struct Failover: Sendable {
 
     var name: String { "\(topology.name)/\(event.rawValue)/\(losesKey ? "missing" : "present")" }
 
-    /// The rows of this build. Within each topology, the four kinds of holders take turns.
-    static let all: [Failover] = Topology.all.enumerated().flatMap { first, topology in
+    var title: String { "\(name) (\(isFenced ? "fenced " : "")\(holderKind))" }
+
+    /// The rows of this build. Within each topology, the four kinds of holders take turns. The length of its name
+    /// decides which one begins, so that a row is the same in every build.
+    static let all: [Failover] = Topology.all.flatMap { topology in
         let lossy = topology.events.filter { topology.canLoseKeys && $0 != .planned && !$0.hitsProxy }
         let rows = topology.events.map { ($0, false) } + lossy.map { ($0, true) }
-        return zip(first..., rows).map { turn, row in
+        return zip(topology.name.count..., rows).map { turn, row in
             Failover(
                 topology: topology, event: row.0, losesKey: row.1, holderKind: turn % 2 == 0 ? .request : .command,
                 isFenced: turn % 4 >= 2)
@@ -78,7 +81,7 @@ struct Failover: Sendable {
         var rivals = [try rival("the waiter", connectsFirst: true)]
         try await rivals[0].waitUntilConnected()
         let holder = try await startHolder(on: deployment, in: network)
-        rivals[0].begin()
+        try await rivals[0].begin()
 
         try causeEvent(in: deployment, network: network, proxy: proxy)
         let end = ContinuousClock.now + Self.work

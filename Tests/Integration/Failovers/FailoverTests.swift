@@ -12,8 +12,11 @@ struct FailoverTests {
     private static let rowsAtOnce = 10
 
     /// The rows whose names contain one of the words in REDLOCK_TEST_ROWS; all rows if there are no words.
-    private var selected: [Failover] {
+    private func selectRows() throws -> [Failover] {
         let patterns = (environmentVariable("REDLOCK_TEST_ROWS") ?? "").split(whereSeparator: \.isWhitespace)
+        for pattern in patterns {
+            try #require(Failover.all.contains { "/\($0.name)".contains(pattern) }, "no row matches \(pattern)")
+        }
         return Failover.all.filter { row in patterns.isEmpty || patterns.contains { "/\(row.name)".contains($0) } }
     }
 
@@ -21,7 +24,7 @@ struct FailoverTests {
         "The holder keeps its lock, no rival begins beside it, and the rivals follow",
         .enabled(if: PrivateNetwork.isEntered, "needs make test-failovers"))
     func rows() async throws {
-        try #require(!selected.isEmpty, "no row matches REDLOCK_TEST_ROWS")
+        let selected = try selectRows()
         let shim = try await Programs.shim("lookup")
         let turns = Turns(limit: Self.rowsAtOnce)
         await withDiscardingTaskGroup { group in
@@ -35,12 +38,12 @@ struct FailoverTests {
     }
 
     private func play(_ row: Failover, lookupShim: String) async {
-        guard row.topology.isInstalled else { return print("row \(row.name): not tried, its server is not installed") }
+        guard row.topology.isInstalled else { return print("row \(row.title): not tried, its server is not installed") }
         do {
             try await row.play(in: Network(lookupShim: lookupShim))
-            print("row \(row.name): right")
+            print("row \(row.title): right")
         } catch {
-            Issue.record("row \(row.name): \(error)")
+            Issue.record("row \(row.title): \(error)")
         }
     }
 
