@@ -3,7 +3,7 @@
 //
 // REDLOCK_LIBRARY(name, file, FUNCTIONS) declares the struct `name`, with a pointer for each function that FUNCTIONS
 // lists, and the function `name_load`, which fills the struct. `name_load` returns an error message, or NULL on
-// success.
+// success. The struct also has `clear_openssl_errors`, which is NULL unless the library uses OpenSSL.
 #ifndef REDLOCK_LOADER_H
 #define REDLOCK_LOADER_H
 
@@ -24,10 +24,11 @@ static inline void redlock_keep_openssl_at_exit(void *library) {
 #define REDLOCK_POINTER(function) __typeof__(function) *function;
 #define REDLOCK_FIND(function) && (table->function = (__typeof__(function) *)dlsym(library, #function))
 #define REDLOCK_LIBRARY(name, file, FUNCTIONS) \
-    typedef struct { FUNCTIONS(REDLOCK_POINTER) } name; \
+    typedef struct { FUNCTIONS(REDLOCK_POINTER) void (*clear_openssl_errors)(void); } name; \
     static inline const char *name##_load(name *table) { \
         void *library = dlopen(file, RTLD_LAZY | RTLD_LOCAL); \
         if (library) redlock_keep_openssl_at_exit(library); \
+        if (library) table->clear_openssl_errors = (void (*)(void))dlsym(library, "ERR_clear_error"); \
         return library FUNCTIONS(REDLOCK_FIND) ? NULL : dlerror(); \
     }
 

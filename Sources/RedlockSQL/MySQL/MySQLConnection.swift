@@ -185,6 +185,9 @@ extension MySQLConnection {
     private func proceed(
         with call: Call, isStart: Bool, connection: UnsafeMutablePointer<MYSQL>
     ) -> (status: Int32, hasFailed: Bool) {
+        // OpenSSL keeps a thread's errors until they are cleared, which libmariadb does not do. After one broken
+        // connection, libmariadb would report a failure whenever it has to wait for a reply.
+        libmariadb.clear_openssl_errors?()
         var error: Int32 = 0
         switch call {
         case .query:

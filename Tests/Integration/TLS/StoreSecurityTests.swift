@@ -104,6 +104,25 @@ struct StoreSecurityTests {
         await redlock.shutdown()
     }
 
+    @Test("A TLS connection that ends within a reply does not break the following ones", arguments: SQLStore.allCases)
+    func truncated(on store: SQLStore) async throws {
+        let server = try await OtherStore.sql(store).start(certificate: pair.certificate, key: pair.key)
+        var link = LinkSettings(port: server.port)
+        link.serverSpeaksFirst = store(postgreSQL: false, mariaDB: true)
+        link.delay = 1_000_000
+        let proxy = try LinkProxy(links: [link])
+        try proxy.start()
+        defer { proxy.stop() }
+        let url = server.url.replacing(server.name, with: "127.0.0.1:\(proxy.ports[0])")
+        let (redlock, events) = try Redlock.observed(["\(url)?ca=\(authority)"])
+        try await redlock.withLock("before", waitingUpTo: .zero) { _ in }
+        proxy.cut(0, after: 1, byReset: false)
+        try await redlock.withLock("after", waitingUpTo: .seconds(30)) { _ in }
+        #expect(events.events.contains { $0.kind == .nodeDisconnected })
+        await redlock.shutdown()
+        withExtendedLifetime(server) {}
+    }
+
     @Test("A mode that prefers TLS uses it if the server offers it", arguments: SQLStore.allCases)
     func preferred(on store: SQLStore) async throws {
         let started = try await OtherStore.sql(store).start(certificate: pair.certificate, key: pair.key)
