@@ -8,13 +8,17 @@ import Testing
 struct AddressTests {
     /// Runs a script whose node is a name. Its first address has a server of its own, with the process ID `$first` and
     /// the client `first`. The second address leads to the cluster's node.
-    private func expect(_ script: String, on cluster: LocalCluster, saying part: String) async throws {
+    ///
+    /// - Parameter backlog: The first server's `tcp-backlog`, which limits its connections while it is frozen.
+    private func expect(_ script: String, on cluster: LocalCluster, backlog: Int = 511, saying part: String)
+        async throws
+    {
         let node = cluster.nodes[0]
         let preload = try await preloading(Programs.shim("lookup")).joined(separator: " ")
         try await cluster.expect(
             """
             set -e; port=\(node.port); export REDLOCK_NODES=redis://two.test:$port; R="\(preload) $R"; RUN="\(preload) $RUN"
-            redis-server --bind 127.0.0.2 --port $port --tcp-backlog 1 --save '' --dir \(node.folder) >/dev/null & first=$!
+            redis-server --bind 127.0.0.2 --port $port --tcp-backlog \(backlog) --save '' --dir \(node.folder) >/dev/null & first=$!
             trap 'kill -9 $first' EXIT
             first() { redis-cli -h 127.0.0.2 -p $port "$@"; }
             until first ping >/dev/null 2>&1; do sleep 0.05; done
@@ -57,7 +61,7 @@ struct AddressTests {
             kill -STOP $first; exec 7<>/dev/tcp/127.0.0.2/$port 8<>/dev/tcp/127.0.0.2/$port
             $RUN -n r -- true; $R status $LOOK r | grep -q 'is free'; $R doctor >/dev/null || [ $? = 1 ]; echo all work
             """
-        try await expect(script, on: startCluster(nodes: 1), saying: "all work")
+        try await expect(script, on: startCluster(nodes: 1), backlog: 1, saying: "all work")
     }
 
     @Test("The doctor warns if the addresses lead to several primaries, and not once the others are demoted")
