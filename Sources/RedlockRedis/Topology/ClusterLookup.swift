@@ -104,9 +104,9 @@ final class ClusterLookup: Lookup {
             let advice = "add +cluster|nodes to the user's ACL"
             return ConnectionFailure("\(member): cannot check its connectivity to its peers; \(advice)", kind: .denied)
         }
-        // Some versions answer CLUSTER SLOTS while they load their data, but not CLUSTER NODES.
-        return ConnectionFailure(
-            "\(member): CLUSTER NODES: \(reply.transientError ?? "unexpected reply")", kind: .notReady)
+        // Some Redis versions answer CLUSTER SLOTS while they load their data, but not CLUSTER NODES.
+        let reason = if case .error(let text) = reply { text } else { "unexpected reply" }
+        return ConnectionFailure("\(member): CLUSTER NODES: \(reason)", kind: .notReady)
     }
 
     private func use(_ map: SlotMap, from member: NodeAddress) throws(ConnectionFailure) {

@@ -111,7 +111,7 @@ extension LookupTests {
         try await withClient { known, loop in
             let lookup = try clusterLookup(at: [named], known: known)
             let failure = await #expect(throws: ConnectionFailure.self) { try await find(by: lookup, on: loop) }
-            #expect(failure?.kind == .notReady)
+            #expect(failure?.kind == .notReady && failure?.reason.contains("LOADING") == true)
         }
     }
 
