@@ -4,8 +4,8 @@ internal import RedlockPlatform
 /// The order in which dials try the IP addresses of one host name.
 ///
 /// A proxy that is frozen, or has lost its server, still accepts connections. If every dial began with that proxy, it
-/// would hide a healthy one. But the addresses may also lead to different servers by mistake, so all clients must prefer
-/// the same address.
+/// would hide a healthy one. But the addresses may also lead to different servers by mistake, so all clients must
+/// prefer the same address.
 ///
 /// The rule: *use the resolver's order. If an address accepted a dial, but no working server has answered there, the
 /// next dial begins with the following address.*

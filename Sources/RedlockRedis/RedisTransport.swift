@@ -14,7 +14,7 @@ package final class RedisTransport: Transport {
         let known: KnownServers
         var connections = ConnectionSet<RedisNodeConnection>()
         var listener: RedisServerConnection?
-        /// Separate from the order for commands, which would take a listener's dial in progress for a failure.
+        /// The address order for subscriptions. In a shared order, their dials in progress would look like failures.
         var listenerOrder = AddressOrder()
     }
 

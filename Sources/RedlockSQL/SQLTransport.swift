@@ -16,7 +16,7 @@ package final class SQLTransport: Transport {
         var connections = ConnectionSet<SQLNodeConnection>()
         var listener: SQLNodeConnection?
         var commandOrder = AddressOrder()
-        /// Separate from the order for commands, which would take a listener's dial in progress for a failure.
+        /// The address order for subscriptions. In a shared order, their dials in progress would look like failures.
         var listenerOrder = AddressOrder()
         var subscriptions = 0
         /// Polls for releases over the `listener` connection, if that connection does not support subscriptions.

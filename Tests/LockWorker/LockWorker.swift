@@ -17,8 +17,8 @@ import Synchronization
 ///     LockWorker contend NODES RESOURCE TASKS MS WORK_US
 ///                                                    takes the lock again and again for a while, and says when
 ///     LockWorker fail JOB [RUNS]                     runs a job that throws, on the nodes of the environment
-///     LockWorker turn plain|fenced [first]           holds a lock until a line comes, with the default settings, on the
-///                                                    nodes of the environment; `first` connects and awaits a line first
+///     LockWorker turn plain|fenced [first]           holds a lock until a line comes, with the default settings and
+///                                                    REDLOCK_NODES; with `first`, it connects and awaits a line
 ///     LockWorker kinds NODES FOLDER                  takes locks of all kinds, and checks them by files in the folder
 ///     LockWorker foreign NODES FOLDER                the same as a client that follows the Redis documentation
 @main

@@ -21,8 +21,8 @@ struct Dial: Sendable {
 ///
 /// A dial *times out*, and is reported as a failure, after ``Policy/dialTimeout(of:)``. On Redis and etcd, that is when
 /// it becomes late. A SQL server gets 10 s, but new dials begin as early as on Redis, because a holder must reach a
-/// successor within the same quarantine. A process that has never connected holds nothing, so its first dial stays alone
-/// until it times out. Otherwise many new processes would multiply the sessions of a server with slow logins.
+/// successor within the same quarantine. A process that has never connected holds nothing, so its first dial stays
+/// alone until it times out. Otherwise many new processes would multiply the sessions of a server with slow logins.
 ///
 /// For example, a server hangs from 0 s, and dials begin every 2 s: at 1 s, 3 s, 5 s and so on. If the server resumes
 /// at 6 s, the dial from 1 s succeeds. If the server is replaced at 6 s instead, the dial from 7 s succeeds.

@@ -8,7 +8,7 @@ final class SentinelConnection {
     private var spare: Query?
     private var subscription: Query?
     private var isRetired = false
-    /// Never reset, so that each new connection for queries tries the name's next address. Any Sentinel will do.
+    /// The order of the name's addresses. It is never reset, so each new query connection tries the next Sentinel.
     private let addressOrder = AddressOrder()
 
     /// Sends the commands in `questions` to the Sentinel. Pass the same commands in each call, because a ``Query`` is

@@ -15,7 +15,7 @@ internal import RedlockPlatform
 final class SentinelLookup: Lookup {
     /// How long the lookup waits for a Sentinel that is not cut off. Sentinels also seem cut off if they remember
     /// replaced peers, so one that hangs must not hold up the lookup.
-    private static let patience = Nanoseconds.milliseconds(500)
+    private static let timeout = Nanoseconds.milliseconds(500)
 
     private let address: NodeAddress
     private let name: String
@@ -85,7 +85,7 @@ final class SentinelLookup: Lookup {
             end(with: .success(servers))
         } else if !agreed.isEmpty {
             let loop = known.connectors.loop
-            loop.perform(at: loop.time.nanoseconds + Self.patience.count) { [self] in
+            loop.perform(at: loop.time.nanoseconds + Self.timeout.count) { [self] in
                 if finish != nil { decide(hasWaited: true) }
             }
         } else if isComplete {

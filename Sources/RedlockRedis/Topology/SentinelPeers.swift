@@ -1,10 +1,10 @@
 /// The other Sentinels as one Sentinel sees them, from its reply to `SENTINEL SENTINELS`.
 ///
-/// A Sentinel marks a peer as down only after `down-after-milliseconds`, which is 30 s by default. The wait begins again
-/// if the Sentinel restarts or stalls. So it can consider its peers healthy although it has missed their failover. The
-/// rule: *a peer counts as reached only if it has replied in the last 3 s, and is not marked as down.*
+/// A Sentinel marks a peer as down only after `down-after-milliseconds`, which is 30 s by default. The wait begins
+/// again if the Sentinel restarts or stalls. So it can consider its peers healthy although it has missed their
+/// failover. The rule: *a peer counts as reached only if it has replied in the last 3 s, and is not marked as down.*
 struct SentinelPeers {
-    /// In milliseconds. A Sentinel pings each peer once a second.
+    /// The maximum age of a peer's last reply, in milliseconds. A Sentinel pings each peer once a second.
     private static let longestSilence: UInt64 = 3_000
     /// A Sentinel starts with the same time for a peer's last reply and for its oldest unanswered ping. After a real
     /// reply, the next ping follows a second later. Times within this many milliseconds count as the same.

@@ -93,8 +93,8 @@ internal import RedlockPlatform
     /// Returns the IP addresses that the resolver lists before the one with which this dial should begin.
     ///
     /// libmariadb must get the host name, to verify the certificate, and always uses the resolver's order. But it goes
-    /// on to the next address if it is told that the TCP connect has timed out. If the remaining addresses fail too, the next
-    /// dial tries the skipped ones.
+    /// on to the next address if it is told that the TCP connect has timed out. If the remaining addresses fail too,
+    /// the next dial tries the skipped ones.
     private static func hostsToSkip(of host: String, port: UInt16, order: AddressOrder) -> [String?] {
         guard order.hasFailure, let addresses = try? SocketAddress.resolve(host: host, port: port, numeric: false).get()
         else { return [] }

@@ -106,7 +106,8 @@ struct Failover: Sendable {
 // MARK: - The servers
 
 extension Failover {
-    /// Points the clients' address at the primary, if that address can move. Returns the proxies, if the event needs them.
+    /// Points the clients' address at the primary, if that address can move. Returns the proxies, if the event needs
+    /// them.
     private func publishAddress(of deployment: any Deployment, in network: Network) throws -> LinkProxy? {
         guard let move = deployment.move else { return nil }
         var link = LinkSettings(port: move.old)

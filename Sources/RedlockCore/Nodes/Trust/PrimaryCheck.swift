@@ -47,8 +47,8 @@ struct PrimaryCheck: Sendable {
     /// key after a failover. A longer interval applies while replies on the open connection confirm the primary.
     ///
     /// - Parameters:
-    ///   - overdueAt: The time from which a silent server is assumed to hang, so the basic interval applies. It must not
-    ///     depend on the node timeout, or a long timeout could make a holder restore its key too late.
+    ///   - overdueAt: The time from which a silent server is assumed to hang, so the basic interval applies. It must
+    ///     not depend on the node timeout, or a long timeout could make a holder restore its key too late.
     ///   - openDial: The start of the newest connection attempt that is still open. The longer interval also counts
     ///     from there, so that a slow login to a healthy server is not repeated.
     func due(overdueAt: Instant, openDial: Instant, policy: Policy) -> Instant {
