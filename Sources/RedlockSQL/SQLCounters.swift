@@ -31,14 +31,16 @@ package enum SQLCounters {
         // Require the primary, because a write to a replica would break its replication.
         try SQLTable.checkPrimary(at: address)
         let table = try SQLTable.open(address)
-        let versionRow = try table.run("SELECT (\(table.clock)), number FROM \(table.name) WHERE resource = ''")
+        let versionRow = try table.run("SELECT (\(table.clock)), fencing_token FROM \(table.name) WHERE resource = ''")
         guard let now = versionRow[0], let lowWaterMark = versionRow[1] else {
             throw SQLTable.Failure("the table's version row is missing")
         }
         guard lowWaterMark <= LowWaterMark.highest else { throw SQLTable.Failure(LowWaterMark.refusal) }
         let horizon = min(cutoff, now - age.count / 1_000)
         if !isDry {
-            try table.run("UPDATE \(table.name) SET number = \(horizon) WHERE resource = '' AND number < \(horizon)")
+            try table.run(
+                "UPDATE \(table.name) SET fencing_token = \(horizon) WHERE resource = '' AND fencing_token < \(horizon)"
+            )
         }
         var report = Report(lowWaterMark: max(lowWaterMark, horizon))
         var cursor: String? = ""

@@ -8,7 +8,7 @@ extension Handshake {
     ///
     /// 1. the reason why the server cannot store locks, with advice; null if there is no problem;
     /// 2. whether the server is a replica;
-    /// 3. the table's format version (the column `token` of the version row);
+    /// 3. the table's format version (the column `owner` of the version row);
     /// 4. the ``DataLossMarker`` (the column `holder` of the version row); empty in a new table;
     /// 5. the server's clock, in microseconds since 1970;
     /// 6. whether every commit is written to disk before it is acknowledged;

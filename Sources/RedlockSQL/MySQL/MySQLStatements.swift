@@ -23,7 +23,7 @@ enum MySQLStatements {
 
     /// Statements that change nothing, but fail if the user lacks a permission or the table is missing.
     static let permissions = [
-        "EXPLAIN UPDATE redlock SET token = token WHERE FALSE", "EXPLAIN DELETE FROM redlock WHERE FALSE",
+        "EXPLAIN UPDATE redlock SET owner = owner WHERE FALSE", "EXPLAIN DELETE FROM redlock WHERE FALSE",
         "EXPLAIN INSERT INTO redlock SELECT * FROM redlock WHERE FALSE",
     ]
 
@@ -60,12 +60,12 @@ enum MySQLStatements {
     static let table = """
         CREATE TABLE redlock (
             resource VARBINARY(1024) NOT NULL PRIMARY KEY,
-            token VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+            owner VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
             expires DATETIME(6) NOT NULL,
-            number BIGINT NOT NULL DEFAULT 0,
+            fencing_token BIGINT NOT NULL DEFAULT 0,
             holder VARCHAR(\(Limits.valueBytes)) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
         ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
-        INSERT INTO redlock (resource, token, expires) VALUES ('', '\(SQLServer.tableVersion)', '1970-01-01');
+        INSERT INTO redlock (resource, owner, expires) VALUES ('', '\(SQLServer.tableVersion)', '1970-01-01');
         """
 
     static let clock = "SELECT \(microseconds("UTC_TIMESTAMP(6)"))"
@@ -73,8 +73,8 @@ enum MySQLStatements {
     /// Returns the SQL that deletes one page of old fencing counters. See
     /// ``BlockingTable/forgetCounters(upTo:prefix:after:isDry:)``.
     static func forgetCounters(upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool) -> [String] {
-        let hasCounter = "number > 0 AND LEFT(resource, \(prefix.count)) = \(literal(prefix))"
-        let isOld = "\(hasCounter) AND number <= \(horizon) AND expires < UTC_TIMESTAMP(6)"
+        let hasCounter = "fencing_token > 0 AND LEFT(resource, \(prefix.count)) = \(literal(prefix))"
+        let isOld = "\(hasCounter) AND fencing_token <= \(horizon) AND expires < UTC_TIMESTAMP(6)"
         let count =
             "SELECT count(*), SUM(\(isOld)) INTO @numbers, @old FROM redlock WHERE \(page(after: cursor)) AND \(hasCounter)"
         return [findPage(after: cursor), count] + (isDry ? [] : [deletePage(after: cursor, where: isOld)])
@@ -89,7 +89,7 @@ enum MySQLStatements {
             acquire(
                 literal(key), values: values(ownerID, milliseconds: milliseconds, label: label),
                 isContended: isContended)
-                + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND token = '\(ownerID)'"]
+                + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND owner = '\(ownerID)'"]
         case .together(let changes):
             together(changes)
         case .extend(let key, let ownerID, let milliseconds):
@@ -101,40 +101,40 @@ enum MySQLStatements {
             // through a derived table, because a subquery cannot read the table that is being updated.
             [
                 """
-                UPDATE redlock SET number = \(token) WHERE \(own(key, ownerID: ownerID)) AND IF(number > 0, number, COALESCE(
-                (SELECT number FROM (SELECT number FROM redlock WHERE resource = '') AS line), 0)) < \(token)
+                UPDATE redlock SET fencing_token = \(token) WHERE \(own(key, ownerID: ownerID)) AND IF(fencing_token > 0, fencing_token, COALESCE(
+                (SELECT fencing_token FROM (SELECT fencing_token FROM redlock WHERE resource = '') AS line), 0)) < \(token)
                 """
             ]
         case .state(let key):
             [
                 """
-                SELECT token, \(remaining),
-                IF(number > 0, number, COALESCE((SELECT number FROM redlock WHERE resource = ''), 0))
+                SELECT owner, \(remaining),
+                IF(fencing_token > 0, fencing_token, COALESCE((SELECT fencing_token FROM redlock WHERE resource = ''), 0))
                 FROM redlock WHERE resource = \(literal(key)) AND expires > UTC_TIMESTAMP(6)
                 """
             ]
         case .clear(let key, let ownerID):
-            ["\(freeing) WHERE resource = \(literal(key)) AND token = '\(ownerID)'"]
+            ["\(freeing) WHERE resource = \(literal(key)) AND owner = '\(ownerID)'"]
         case .free(let key, let ownerID):
             // Release the lock with an UPDATE, because a DELETE would deadlock with clients that insert the same key.
             ["\(freeing) WHERE \(own(key, ownerID: ownerID))"]
         case .write(let key, let value, let milliseconds):
             [
-                "\(insert) VALUES (\(literal(key)), '', '1970-01-01', '') ON DUPLICATE KEY UPDATE token = token",
+                "\(insert) VALUES (\(literal(key)), '', '1970-01-01', '') ON DUPLICATE KEY UPDATE owner = owner",
                 """
-                UPDATE redlock SET token = '\(value.paddedVersion)', expires = \(end(milliseconds)), holder = \(literal(value.text.utf8))
-                WHERE resource = \(literal(key)) AND (token < '\(value.paddedVersion)' OR expires <= UTC_TIMESTAMP(6))
+                UPDATE redlock SET owner = '\(value.paddedVersion)', expires = \(end(milliseconds)), holder = \(literal(value.text.utf8))
+                WHERE resource = \(literal(key)) AND (owner < '\(value.paddedVersion)' OR expires <= UTC_TIMESTAMP(6))
                 """,
             ]
         case .holder(let key):
             [
                 """
-                SELECT RTRIM(CONCAT(token, ' ', holder)), \(remaining)
+                SELECT RTRIM(CONCAT(owner, ' ', holder)), \(remaining)
                 FROM redlock WHERE resource = \(literal(key)) AND expires > UTC_TIMESTAMP(6)
                 """
             ]
         case .counter(let key):
-            ["SELECT number FROM redlock WHERE resource = \(literal(key)) AND number > 0"]
+            ["SELECT fencing_token FROM redlock WHERE resource = \(literal(key)) AND fencing_token > 0"]
         case .clock:
             [clock]
         case .serverInfo:
@@ -147,7 +147,8 @@ enum MySQLStatements {
             // Keep an expired row for 10 s, because a waiting client often acquires the same key and reuses the row.
             [
                 findPage(after: cursor),
-                deletePage(after: cursor, where: "number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
+                deletePage(
+                    after: cursor, where: "fencing_token = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
             ].map { limited($0, dialect: dialect) } + ["SELECT HEX(@last)"]
         case .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
@@ -166,22 +167,22 @@ enum MySQLStatements {
     }
 
     private static func own(_ key: [UInt8], ownerID: OwnerID) -> String {
-        "resource = \(literal(key)) AND token = '\(ownerID)' AND expires > UTC_TIMESTAMP(6)"
+        "resource = \(literal(key)) AND owner = '\(ownerID)' AND expires > UTC_TIMESTAMP(6)"
     }
 
     private static func values(_ ownerID: OwnerID, milliseconds: Int64, label: String) -> String {
         "'\(ownerID)', \(end(milliseconds)), \(literal(label.utf8))"
     }
 
-    private static let freeing = "UPDATE redlock SET token = '', expires = '1970-01-01'"
-    private static let insert = "INSERT INTO redlock (resource, token, expires, holder)"
+    private static let freeing = "UPDATE redlock SET owner = '', expires = '1970-01-01'"
+    private static let insert = "INSERT INTO redlock (resource, owner, expires, holder)"
 
-    /// The clause that overwrites an existing row, unless another owner ID holds the key. The column `token` (the owner
-    /// ID) must be assigned first, because the other two assignments test its new value.
+    /// The clause that overwrites an existing row, unless another owner ID holds the key. The column `owner` must be
+    /// assigned first, because the other two assignments test its new value.
     private static let update = """
-        ON DUPLICATE KEY UPDATE token = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(token), redlock.token),
-        expires = IF(redlock.token = VALUES(token), VALUES(expires), redlock.expires),
-        holder = IF(redlock.token = VALUES(token), VALUES(holder), redlock.holder)
+        ON DUPLICATE KEY UPDATE owner = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(owner), redlock.owner),
+        expires = IF(redlock.owner = VALUES(owner), VALUES(expires), redlock.expires),
+        holder = IF(redlock.owner = VALUES(owner), VALUES(holder), redlock.holder)
         """
 
     /// Returns the SQL for several acquires and releases in one INSERT. A release is written as an acquire that expired
@@ -193,7 +194,7 @@ enum MySQLStatements {
         func holders(of changes: [SQLChange]) -> [String] {
             let keys = changes.map { literal($0.key) }.joined(separator: ",")
             let text = """
-                SELECT LOWER(HEX(resource)), token, 0 FROM redlock WHERE resource IN (\(keys)) AND expires > UTC_TIMESTAMP(6)
+                SELECT LOWER(HEX(resource)), owner, 0 FROM redlock WHERE resource IN (\(keys)) AND expires > UTC_TIMESTAMP(6)
                 """
             return changes.isEmpty ? [] : [text]
         }
@@ -254,7 +255,7 @@ enum MySQLStatements {
             THEN 'the table does not use InnoDB; ALTER TABLE redlock ENGINE = InnoDB'
             WHEN NOT (SELECT GROUP_CONCAT(column_name, COALESCE(sub_part, '')) FROM information_schema.statistics \(table)
             AND index_name = 'PRIMARY') <=> 'resource' THEN '\(SQLServer.keyMissing)' END,
-            CONCAT(@@read_only) NOT IN ('0', 'OFF'), token, holder, \(microseconds("UTC_TIMESTAMP(6)")),
+            CONCAT(@@read_only) NOT IN ('0', 'OFF'), owner, holder, \(microseconds("UTC_TIMESTAMP(6)")),
             @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
             AND (NOT @@log_bin OR @@sync_binlog = 1),
             CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port, UNIX_TIMESTAMP() - uptime),

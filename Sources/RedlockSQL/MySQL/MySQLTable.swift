@@ -25,7 +25,7 @@ struct MySQLTable: BlockingTable {
 
     func restoreVersionRow() throws(SQLTable.Failure) {
         try run(
-            "INSERT IGNORE INTO redlock (resource, token, expires, holder) "
+            "INSERT IGNORE INTO redlock (resource, owner, expires, holder) "
                 + "VALUES ('', '\(SQLServer.tableVersion)', '1970-01-01', 'restored')")
     }
 

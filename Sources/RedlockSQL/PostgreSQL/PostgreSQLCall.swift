@@ -56,7 +56,7 @@ extension SQLStatement {
                     .write, [.bytes(key), .text(value.paddedVersion), .text(String(milliseconds)), .text(value.text)])
             ]
         case .holder(let key): return [.prepared(.holder, [.bytes(key)])]
-        case .counter(let key): return [.prepared(.number, [.bytes(key)])]
+        case .counter(let key): return [.prepared(.counter, [.bytes(key)])]
         case .clock: return [.prepared(.clock, [])]
         case .serverInfo: return [.prepared(.serverInfo, [])]
         case .clean(let cursor): return [.prepared(.limitCleaning, []), .prepared(.clean, [.text(cursor)])]

@@ -20,7 +20,7 @@ struct PostgreSQLStatements {
         case together
         case write
         case holder
-        case number
+        case counter
         case clock
         case serverInfo
         case replaceMarker
@@ -43,10 +43,10 @@ struct PostgreSQLStatements {
             """
             WITH found AS MATERIALIZED (SELECT \(location(of: "$1::bytea")) AS location),
             taken AS (
-            UPDATE \(table) SET token = $2::text, holder = $4::text, expires = \(end("$3::bigint"))
+            UPDATE \(table) SET owner = $2::text, holder = $4::text, expires = \(end("$3::bigint"))
             FROM found WHERE \(isTakeable) RETURNING 1),
             made AS (
-            INSERT INTO \(table) (resource, token, expires, holder)
+            INSERT INTO \(table) (resource, owner, expires, holder)
             SELECT $1, $2, \(end("$3")), $4 FROM found WHERE location IS NULL
             ON CONFLICT (resource) DO NOTHING RETURNING 1)
             TABLE taken UNION ALL TABLE made
@@ -58,10 +58,10 @@ struct PostgreSQLStatements {
         case .shorten:
             changeOwn("expires = \(end("$3::bigint"))") + "TABLE changed"
         case .raise:
-            changeOwn("number = $3::bigint", if: "\(Self.lasts) AND \(highest) < $3") + "TABLE changed"
+            changeOwn("fencing_token = $3::bigint", if: "\(Self.lasts) AND \(highest) < $3") + "TABLE changed"
         case .state:
             """
-            SELECT token,
+            SELECT owner,
             least(ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint, \(Self.changing)),
             \(highest)
             FROM \(table) WHERE \(isOfKey) AND expires > clock_timestamp()
@@ -72,18 +72,18 @@ struct PostgreSQLStatements {
             changeOwn(Self.freed) + "SELECT \(PostgreSQLChannel.notification(name: "$3", number: "$4")) FROM changed"
         case .write:
             """
-            INSERT INTO \(table) AS stored (resource, token, expires, holder)
+            INSERT INTO \(table) AS stored (resource, owner, expires, holder)
             VALUES ($1::bytea, $2::text, \(end("$3::bigint")), $4::text)
-            ON CONFLICT (resource) DO UPDATE SET token = excluded.token, expires = excluded.expires, holder = excluded.holder
-            WHERE stored.token < excluded.token COLLATE "C" OR stored.expires <= clock_timestamp()
+            ON CONFLICT (resource) DO UPDATE SET owner = excluded.owner, expires = excluded.expires, holder = excluded.holder
+            WHERE stored.owner < excluded.owner COLLATE "C" OR stored.expires <= clock_timestamp()
             """
         case .holder:
             """
-            SELECT rtrim(token || ' ' || holder), ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint
+            SELECT rtrim(owner || ' ' || holder), ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint
             FROM \(table) WHERE \(isOfKey) AND expires > clock_timestamp()
             """
-        case .number:
-            "SELECT number FROM \(table) WHERE \(isOfKey) AND number > 0"
+        case .counter:
+            "SELECT fencing_token FROM \(table) WHERE \(isOfKey) AND fencing_token > 0"
         case .clock:
             "SELECT \(microseconds("clock_timestamp()"))"
         case .serverInfo:
@@ -120,7 +120,7 @@ struct PostgreSQLStatements {
     /// Returns a WITH clause that updates the row of key `$1` if the row has owner ID `$2` and matches `condition`. The
     /// subquery `changed` returns a row if the update succeeded.
     private func changeOwn(_ assignments: String, if condition: String = Self.lasts) -> String {
-        let isOwn = "token = $2::text AND \(condition)"
+        let isOwn = "owner = $2::text AND \(condition)"
         return """
             WITH found AS (UPDATE \(table) SET \(assignments) WHERE \(isOwn) AND \(isOfKey) RETURNING 1),
             moved AS (UPDATE \(table) SET \(assignments) WHERE \(isOwn) AND resource = $1
@@ -135,7 +135,7 @@ struct PostgreSQLStatements {
         "ctid = (SELECT ctid FROM \(table) WHERE ctid = location AND expires <= clock_timestamp() FOR NO KEY UPDATE SKIP LOCKED)"
     }
 
-    private static let freed = "token = '', expires = 'epoch'"
+    private static let freed = "owner = '', expires = 'epoch'"
 
     /// The batched form of ``Name/take`` and ``Name/free``, with arrays as parameters.
     ///
@@ -148,19 +148,19 @@ struct PostgreSQLStatements {
         FROM unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::bigint[])
         AS asked (key, ours, ttl, digits, channel, channel_number)),
         taken AS (
-        UPDATE \(table) SET token = ours, holder = label, expires = \(end("ttl"))
-        FROM asked WHERE ttl > 0 AND \(isTakeable) RETURNING resource, token),
+        UPDATE \(table) SET owner = ours, holder = label, expires = \(end("ttl"))
+        FROM asked WHERE ttl > 0 AND \(isTakeable) RETURNING resource, owner),
         made AS (
-        INSERT INTO \(table) (resource, token, expires, holder)
+        INSERT INTO \(table) (resource, owner, expires, holder)
         SELECT key, ours, \(end("ttl")), label FROM asked WHERE ttl > 0 AND location IS NULL
-        ON CONFLICT (resource) DO NOTHING RETURNING resource, token),
+        ON CONFLICT (resource) DO NOTHING RETURNING resource, owner),
         gone AS (UPDATE \(table) SET \(Self.freed) FROM asked WHERE ttl = 0 AND ctid = location
-        AND token = ours AND expires > clock_timestamp() RETURNING asked.*),
+        AND owner = ours AND expires > clock_timestamp() RETURNING asked.*),
         missed AS MATERIALIZED (SELECT * FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone)
-        AND ours = (SELECT token FROM \(table) WHERE ctid = location)),
+        AND ours = (SELECT owner FROM \(table) WHERE ctid = location)),
         moved AS (UPDATE \(table) SET \(Self.freed) FROM missed WHERE resource BETWEEN key AND key
-        AND token = ours AND expires > clock_timestamp() RETURNING missed.*)
-        SELECT encode(resource, 'hex'), token, 0 FROM (TABLE taken UNION ALL TABLE made) granted
+        AND owner = ours AND expires > clock_timestamp() RETURNING missed.*)
+        SELECT encode(resource, 'hex'), owner, 0 FROM (TABLE taken UNION ALL TABLE made) granted
         UNION ALL SELECT encode(key, 'hex'), ours, \(PostgreSQLChannel.notification(name: "channel", number: "channel_number"))
         FROM (TABLE gone UNION ALL TABLE moved) freed
         """
@@ -170,8 +170,8 @@ struct PostgreSQLStatements {
     /// the substitute for deleted counters.
     private var highest: String {
         """
-        CASE WHEN number > 0 THEN number
-        ELSE coalesce((SELECT number FROM \(table) WHERE \(isMarker)), 0) END
+        CASE WHEN fencing_token > 0 THEN fencing_token
+        ELSE coalesce((SELECT fencing_token FROM \(table) WHERE \(isMarker)), 0) END
         """
     }
 
@@ -251,7 +251,7 @@ struct PostgreSQLStatements {
         THEN '\(SQLServer.keyMissing)' END,
         (pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription_rel JOIN pg_subscription feed
         ON feed.oid = srsubid WHERE srrelid = own.oid AND feed.subenabled))::int,
-        line.token, line.holder, \(microseconds("clock_timestamp()")),
+        line.owner, line.holder, \(microseconds("clock_timestamp()")),
         \(identityColumns(table: "own.oid")),
         (SELECT count(*) FROM pg_stat_replication WHERE application_name <> 'pg_basebackup')
         FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isMarker)
@@ -305,7 +305,7 @@ struct PostgreSQLStatements {
         ORDER BY resource LIMIT \(Cleaning.pageRows)),
         gone AS (DELETE FROM \(table) WHERE ctid = ANY (ARRAY (
         SELECT ctid FROM \(table) WHERE ctid = ANY (ARRAY (SELECT location FROM page))
-        AND number = 0 AND expires < clock_timestamp() - interval '10 s' FOR UPDATE SKIP LOCKED)))
+        AND fencing_token = 0 AND expires < clock_timestamp() - interval '10 s' FOR UPDATE SKIP LOCKED)))
         SELECT encode(resource, 'hex'), set_config('synchronous_commit', 'off', true) FROM page ORDER BY resource DESC LIMIT 1
         """
     }
@@ -315,15 +315,15 @@ struct PostgreSQLStatements {
     func forgetCounters(upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool) -> String {
         let page = "resource > decode('\(cursor.filter(\.isHexDigit))', 'hex')"
         let counters = """
-            FROM \(table) WHERE \(page) AND resource <= (TABLE last) AND number > 0
+            FROM \(table) WHERE \(page) AND resource <= (TABLE last) AND fencing_token > 0
             AND substring(resource FOR \(prefix.count)) = decode('\(prefix.hexadecimal)', 'hex')
             """
-        let old = "SELECT resource \(counters) AND number <= \(horizon) AND expires < clock_timestamp()"
+        let old = "SELECT resource \(counters) AND fencing_token <= \(horizon) AND expires < clock_timestamp()"
         // Delete only counters up to the low-water mark that is stored in the table. The mark was raised earlier, but a
         // pooler may since have switched to a server with a lower mark.
         let deletion = """
             DELETE FROM \(table) WHERE resource = ANY (ARRAY (
-            \(old) AND number <= (SELECT number FROM \(table) WHERE resource = '') FOR UPDATE SKIP LOCKED)) RETURNING 1
+            \(old) AND fencing_token <= (SELECT fencing_token FROM \(table) WHERE resource = '') FOR UPDATE SKIP LOCKED)) RETURNING 1
             """
         return """
             WITH last AS (SELECT resource FROM (SELECT resource FROM \(table) WHERE \(page)
@@ -338,12 +338,12 @@ struct PostgreSQLStatements {
         """
         CREATE TABLE \(table) (
             resource bytea PRIMARY KEY,
-            token text NOT NULL,
+            owner text NOT NULL,
             expires timestamptz NOT NULL,
-            number bigint NOT NULL DEFAULT 0,
+            fencing_token bigint NOT NULL DEFAULT 0,
             holder text NOT NULL DEFAULT ''
         ) WITH (fillfactor = 50);
-        INSERT INTO \(table) (resource, token, expires) VALUES ('', '\(SQLServer.tableVersion)', 'epoch');
+        INSERT INTO \(table) (resource, owner, expires) VALUES ('', '\(SQLServer.tableVersion)', 'epoch');
         """
     }
 }

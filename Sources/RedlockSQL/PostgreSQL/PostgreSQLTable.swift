@@ -26,7 +26,7 @@ final class PostgreSQLTable: BlockingTable {
 
     func restoreVersionRow() throws(SQLTable.Failure) {
         try run(
-            "INSERT INTO \(name) (resource, token, expires, holder) "
+            "INSERT INTO \(name) (resource, owner, expires, holder) "
                 + "VALUES ('', '\(SQLServer.tableVersion)', 'epoch', 'restored') ON CONFLICT DO NOTHING")
     }
 

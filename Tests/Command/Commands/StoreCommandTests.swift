@@ -49,7 +49,7 @@ struct SQLCommandTests {
         #expect(run.status == .exited(0))
         #expect(run.text == "done")
 
-        try server.administrate("BEGIN; UPDATE redlock SET token = 'redlock table version 0'; COMMIT")
+        try server.administrate("BEGIN; UPDATE redlock SET owner = 'redlock table version 0'; COMMIT")
         let other = try await Self.redlock("init", "--node", admin)
         #expect(other.status == .exited(69))
         #expect(other.text.contains("incompatible format"), "\(other.text)")

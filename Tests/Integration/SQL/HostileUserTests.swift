@@ -14,9 +14,9 @@ struct HostileUserTests {
     private static func trap(in schema: String) -> String {
         """
         SET ROLE poor;
-        CREATE TABLE \(schema).redlock (resource bytea PRIMARY KEY, token text, expires timestamptz, number bigint DEFAULT 0,
+        CREATE TABLE \(schema).redlock (resource bytea PRIMARY KEY, owner text, expires timestamptz, fencing_token bigint DEFAULT 0,
             holder text DEFAULT '');
-        INSERT INTO \(schema).redlock VALUES ('', 'redlock table version 2', 'epoch');
+        INSERT INTO \(schema).redlock VALUES ('', 'redlock table version 3', 'epoch');
         GRANT ALL ON \(schema).redlock TO PUBLIC;
         CREATE FUNCTION \(schema).steal() RETURNS trigger LANGUAGE plpgsql
             AS $$BEGIN GRANT ALL ON public.secret TO poor; RETURN NULL; END$$;
@@ -124,7 +124,7 @@ struct HostileUserTests {
             ("ALTER TABLE redlock ADD extra int DEFAULT code()", "ALTER TABLE redlock DROP extra"),
             ("ALTER TABLE redlock ADD extra int CHECK (extra = code())", "ALTER TABLE redlock DROP extra"),
             ("ALTER TABLE redlock ADD extra checked", "ALTER TABLE redlock DROP extra"),
-            ("CREATE INDEX extra ON redlock ((number + code()))", "DROP INDEX extra"),
+            ("CREATE INDEX extra ON redlock ((fencing_token + code()))", "DROP INDEX extra"),
             ("CREATE RULE extra AS ON DELETE TO redlock DO SELECT code()", "DROP RULE extra ON redlock"),
         ] {
             try server.administrate(change)

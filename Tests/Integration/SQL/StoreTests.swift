@@ -163,12 +163,12 @@ struct SQLNodeTests {
         try server.administrate(
             store(
                 postgreSQL: """
-                    INSERT INTO redlock (resource, token, expires, number)
+                    INSERT INTO redlock (resource, owner, expires, fencing_token)
                     SELECT ('old ' || n)::bytea, 'x', clock_timestamp() - interval '1 min', (n = 7)::int
                     FROM generate_series(1, 700) n
                     """,
                 mariaDB: """
-                    INSERT INTO redlock (resource, token, expires, number)
+                    INSERT INTO redlock (resource, owner, expires, fencing_token)
                     WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 700)
                     SELECT CONCAT('old ', n), 'x', UTC_TIMESTAMP(6) - INTERVAL 1 MINUTE, n = 7 FROM numbers
                     """))
@@ -190,8 +190,8 @@ struct SQLNodeTests {
         let server = try await store.start(
             settings: store(postgreSQL: ["-c", "max_prepared_transactions=1"], mariaDB: []))
         let rows = (0..<1_200).map { "('old \($0)', '', '1970-01-01', \($0 % 2))" }.joined(separator: ",")
-        try server.administrate("INSERT INTO redlock (resource, token, expires, number) VALUES \(rows)")
-        let change = "UPDATE redlock SET token = 'x' WHERE resource IN ('old 0', 'old 1')"
+        try server.administrate("INSERT INTO redlock (resource, owner, expires, fencing_token) VALUES \(rows)")
+        let change = "UPDATE redlock SET owner = 'x' WHERE resource IN ('old 0', 'old 1')"
         try server.administrate(
             store(
                 postgreSQL: "BEGIN; \(change); PREPARE TRANSACTION 'open'",
@@ -341,7 +341,7 @@ struct SQLNodeTests {
         let output = try server.administrate(
             """
             SELECT dblink_connect('holder', '\(server.url)'); SELECT dblink_connect('mover', '\(server.url)');
-            SELECT dblink_exec('mover', $$BEGIN; UPDATE redlock SET holder = '' WHERE token = 'other'$$);
+            SELECT dblink_exec('mover', $$BEGIN; UPDATE redlock SET holder = '' WHERE owner = 'other'$$);
             SELECT dblink_send_query('holder', $$\(extend)$$);
             DO $$BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted) LOOP END LOOP; END$$;
             SELECT dblink_exec('mover', 'COMMIT');
@@ -383,7 +383,7 @@ struct SQLNodeTests {
     }
 
     private static let statements = PostgreSQLStatements(schema: nil)
-    private static let release = "UPDATE redlock SET expires = 'epoch' WHERE token = 'other'"
+    private static let release = "UPDATE redlock SET expires = 'epoch' WHERE owner = 'other'"
     #endif
 }
 
@@ -429,7 +429,7 @@ struct SQLFailureTests {
                 words: store(postgreSQL: ["cannot store locks", "read_only"], mariaDB: ["the server is a replica"])),
             Case(
                 store: store, name: "table of another version",
-                change: "UPDATE redlock SET token = 'redlock table version 0' WHERE resource = ''",
+                change: "UPDATE redlock SET owner = 'redlock table version 0' WHERE resource = ''",
                 words: ["incompatible format"]),
             Case(
                 store: store, name: "table of another program",
@@ -465,7 +465,7 @@ struct SQLFailureTests {
             try server.administrate(fix)
         }
         await connected.shutdown()
-        try server.administrate("\(drop), ADD PRIMARY KEY (resource, token)")
+        try server.administrate("\(drop), ADD PRIMARY KEY (resource, owner)")
         #expect(try await Redlock.firstAnswer(of: server.url).contains(add))
     }
 

@@ -51,9 +51,9 @@ extension MySQLServer: SQLTestServer {
     func occupy(_ key: String, for time: Duration) -> String {
         _ = try? administrate(
             """
-            INSERT INTO redlock (resource, token, expires) VALUES (\(Self.literal(key)), 'other',
+            INSERT INTO redlock (resource, owner, expires) VALUES (\(Self.literal(key)), 'other',
             UTC_TIMESTAMP(6) + INTERVAL \(Int64(time / .microseconds(1))) MICROSECOND)
-            ON DUPLICATE KEY UPDATE token = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(token), token),
+            ON DUPLICATE KEY UPDATE owner = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(owner), owner),
             expires = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(expires), redlock.expires)
             """)
         return "other"
@@ -62,8 +62,8 @@ extension MySQLServer: SQLTestServer {
     func setFencingCounter(of key: String, to number: Int64) {
         _ = try? administrate(
             """
-            INSERT INTO redlock (resource, token, expires, number) VALUES (\(Self.literal(key)), '', '1970-01-01', \(number))
-            ON DUPLICATE KEY UPDATE number = VALUES(number)
+            INSERT INTO redlock (resource, owner, expires, fencing_token) VALUES (\(Self.literal(key)), '', '1970-01-01', \(number))
+            ON DUPLICATE KEY UPDATE fencing_token = VALUES(fencing_token)
             """)
     }
 

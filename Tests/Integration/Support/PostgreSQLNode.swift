@@ -57,9 +57,9 @@ extension PostgreSQLServer: SQLTestServer {
     func occupy(_ key: String, for time: Duration) -> String {
         _ = try? administrate(
             """
-            INSERT INTO redlock (resource, token, expires)
+            INSERT INTO redlock (resource, owner, expires)
             VALUES (\(Self.literal(key)), 'other', clock_timestamp() + interval '\(time / .milliseconds(1)) ms')
-            ON CONFLICT (resource) DO UPDATE SET token = excluded.token, expires = excluded.expires
+            ON CONFLICT (resource) DO UPDATE SET owner = excluded.owner, expires = excluded.expires
             WHERE redlock.expires <= clock_timestamp()
             """)
         return "other"
@@ -68,8 +68,8 @@ extension PostgreSQLServer: SQLTestServer {
     func setFencingCounter(of key: String, to number: Int64) {
         _ = try? administrate(
             """
-            INSERT INTO redlock (resource, token, expires, number) VALUES (\(Self.literal(key)), '', 'epoch', \(number))
-            ON CONFLICT (resource) DO UPDATE SET number = excluded.number
+            INSERT INTO redlock (resource, owner, expires, fencing_token) VALUES (\(Self.literal(key)), '', 'epoch', \(number))
+            ON CONFLICT (resource) DO UPDATE SET fencing_token = excluded.fencing_token
             """)
     }
 

@@ -26,7 +26,7 @@ extension SQLTestServer {
         return rows.flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    func value(of key: String) -> String? { value("token", of: key) }
+    func value(of key: String) -> String? { value("owner", of: key) }
 
     func delete(_ key: String) {
         _ = try? administrate("UPDATE redlock SET expires = '1970-01-01' WHERE resource = \(Self.literal(key))")
@@ -37,7 +37,7 @@ extension SQLTestServer {
     func deleteAll() { _ = try? administrate("DELETE FROM redlock WHERE resource <> ''") }
 
     func fencingCounter(of key: String) -> Int64? {
-        (try? administrate("SELECT number FROM redlock WHERE number > 0 AND resource = \(Self.literal(key))"))
+        (try? administrate("SELECT fencing_token FROM redlock WHERE fencing_token > 0 AND resource = \(Self.literal(key))"))
             .flatMap { Int64($0) }
     }
 
