@@ -2,8 +2,6 @@ internal import RedlockCore
 internal import RedlockPlatform
 
 extension Handshake {
-    static let replicaColumn = 9
-
     /// Parses the result of ``SQLStatement/serverInfo``. The columns are:
     ///
     /// 1. the reason why the server cannot store locks, with advice; null if there is no problem;
@@ -15,10 +13,11 @@ extension Handshake {
     /// 7. the identity of the server and its table, which survives a restart. A replica's identity differs, even after
     ///    promotion;
     /// 8. the identity of the server process;
-    /// 9. the ID of the Galera cluster; null for a standalone server;
-    /// 10. the number of replicas; null if this user cannot count them.
+    /// 9. the ID of the Galera cluster; null for a standalone server.
+    ///
+    /// Replicas are not counted, because an ordinary user cannot tell them from backups and change feeds.
     init(serverInfo row: [String?], lookupTime: Nanoseconds = .zero) {
-        guard row.count == 10, let server = row[6], let process = row[7] else {
+        guard row.count == 9, let server = row[6], let process = row[7] else {
             self = .unfit("the server did not identify itself")
             return
         }
@@ -35,9 +34,6 @@ extension Handshake {
             marker: row[3] == "" ? nil : row[3])
         serverInfo.lookupTime = lookupTime
         serverInfo.isReplica = row[1] == "1"
-        serverInfo.replicas = row[Self.replicaColumn].flatMap { UInt16($0) }.map {
-            ServerInfo.Replicas(following: Int($0))
-        }
         if !isDurable { serverInfo.remarks = [Self.notDurable] }
         self = .server(serverInfo)
     }

@@ -177,7 +177,7 @@ extension RunState {
             key.standing != .quarantined
         else { return false }
         let reconnectedAt = self[client: key.holder, node: key.node].readyAt
-        return !watchesReplica(key.holder, at: deposal.at)
+        return !watchesReplica(key.holder, of: key.node, at: deposal.at)
             && reconnectedAt > deposal.at + SimulationOptions.primaryCheckLifetime
     }
 

@@ -17,7 +17,7 @@ extension Cluster {
     mutating func handshake(of node: Int, at time: Int64) -> Handshake {
         var serverInfo = nodes[node].serverInfo(as: node, at: time)
         if nodes[node].silences > 0 { return .server(ServerInfo(clock: serverInfo.clock, marker: serverInfo.marker)) }
-        serverInfo.replicas = options.replicas.serverInfo
+        serverInfo.replicas = options.replicas(ofNode: node).serverInfo
         guard let defect = nodes[node].handshakeDefects.last else { return .server(serverInfo) }
         nodes[node].wrongHandshakes += 1
         // What the library's reader makes of such answers.

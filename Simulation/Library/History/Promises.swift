@@ -150,7 +150,7 @@ extension RunState {
     /// make that fail.
     func visibleDeposal(of node: Int, for client: Int) -> Instant? {
         guard options.toleratesAmnesia, let deposal = nodes[node].deposal else { return nil }
-        guard !watchesReplica(client, at: deposal.at) else { return deposal.onClocks[client] }
+        guard !watchesReplica(client, of: node, at: deposal.at) else { return deposal.onClocks[client] }
         let mayFail = faults.contains {
             $0.kind != .switchover && $0.affects(client, on: node, during: deposal.at...now)
         }
@@ -158,10 +158,11 @@ extension RunState {
         return mayFail ? nil : deposal.onClocks[client] + Nanoseconds(nextDial)
     }
 
-    /// Whether the servers list a replica that the client has not given up.
-    func watchesReplica(_ client: Int, at time: Int64) -> Bool {
+    /// Whether the node lists a replica that the client has not given up.
+    func watchesReplica(_ client: Int, of node: Int, at time: Int64) -> Bool {
         let age = clients[client].time(at: time) - clients[client].beganOnClock
-        return options.replicas == .following || options.replicas == .lagging && age.count < SimulationOptions.suspicion
+        let replicas = options.replicas(ofNode: node)
+        return replicas == .following || replicas == .lagging && age.count < SimulationOptions.suspicion
     }
 
     func lastFault(_ kinds: [Fault.Kind], on node: Int, during span: ClosedRange<Int64>) -> Fault? {

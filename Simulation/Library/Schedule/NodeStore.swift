@@ -10,6 +10,9 @@ extension SimulationOptions {
     /// The store of a node. ``stores`` are repeated until every node has one.
     package func store(ofNode node: Int) -> NodeStore { stores.isEmpty ? .redis : stores[node % stores.count] }
 
+    /// What a node says about its replica. Clients count replicas only on Redis.
+    func replicas(ofNode node: Int) -> Replicas { store(ofNode: node) == .redis ? replicas : .hidden }
+
     /// Whether any node runs this.
     package func has(_ store: NodeStore) -> Bool { (0..<nodes).contains { self.store(ofNode: $0) == store } }
 

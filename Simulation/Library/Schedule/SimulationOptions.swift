@@ -4,7 +4,7 @@ import RedlockCore
 ///
 /// The settings of the lock have the same defaults as in the library. Times are in nanoseconds.
 package struct SimulationOptions: Hashable, Sendable {
-    /// What each server says about its replica.
+    /// What each Redis server says about its replica.
     package enum Replicas: String, Hashable, Sendable, CaseIterable {
         case following
         /// It is listed, but never catches up. So each process suspects a failover for its first two minutes.

@@ -15,16 +15,13 @@ extension NodeFindings {
                     change: "Use a name that leads to only one server, or stop or demote the others."))
         }
         if server.hidesReplicas, server.notReady == nil, server.mode != .sentinel {
-            let grant =
-                server.store == .redis
-                ? "" : " On MySQL, turn performance_schema on, grant this user PROCESS, and then restart the clients."
             findings.append(
                 Finding(
                     .note, code: .hiddenReplicas, seen: "this user cannot see whether the server has replicas",
                     risk:
                         "If a failover leaves the old primary writable, its clients notice that only with their next new "
                         + "connection, after up to 16 s. Two clients can hold a lock meanwhile.",
-                    change: "Make sure that a failover stops or demotes the old primary." + grant))
+                    change: "Make sure that a failover stops or demotes the old primary."))
         }
         return findings
     }

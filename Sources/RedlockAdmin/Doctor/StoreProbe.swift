@@ -97,7 +97,6 @@ extension ServerReport {
         check(serverInfo, at: answers.answeredAt, policy: policy)
         runID = serverInfo.name?.excerpt()
         remarks = serverInfo.remarks
-        hidesReplicas = serverInfo.replicas == nil && answers.store != .etcd
         isReplica = serverInfo.isReplica
     }
 }

@@ -9,7 +9,7 @@ package struct ServerInfo: Hashable, Sendable {
     package var incarnation: String?
     /// The time since the server's process started, accurate to 1 s.
     package var uptime: Nanoseconds?
-    /// The server's replicas; nil if this user may not list them.
+    /// The server's replicas; nil if this user may not list them, and for SQL and etcd.
     package var replicas: Replicas?
     /// Whether the Sentinels may be promoting a replica to replace this server. That replica may be missing from
     /// ``replicas``.
@@ -54,8 +54,7 @@ package struct ServerInfo: Hashable, Sendable {
     /// has no data and so cannot be promoted.
     package struct Replicas: Hashable, Sendable {
         package let listed: Int
-        /// The number of replicas that keep up with the primary. SQL servers do not report replica lag, so there this
-        /// number equals ``listed``.
+        /// The number of replicas that keep up with the primary.
         package let following: Int
 
         package init(following: Int, lagging: Int = 0) {

@@ -47,11 +47,6 @@ internal import RedlockIO
     /// The identity of the server that ran the last transaction (see ``MySQLStatements/server``).
     private var server: SQLResult?
     private var dialect = MySQLStatements.Dialect()
-    /// The index of ``SQLStatement/serverInfo`` in the current transaction.
-    private var serverInfoIndex: Int?
-    /// Whether the last `serverInfo` query found replicas. If so, the client sends a dummy write before it asks again.
-    /// The write makes the server notice a disconnected replica (``MySQLStatements/heartbeat``).
-    private var hasReplicas = false
 
     var canListen: Bool { false }
 
@@ -128,11 +123,7 @@ extension MySQLConnection {
         // The server accepts only one query at a time.
         guard case .idle = phase else { return }
         phase = .running
-        serverInfoIndex = statements.firstIndex(of: .serverInfo)
-        // Clear `hasReplicas` until this transaction succeeds. Otherwise a failing heartbeat (a dummy write) would
-        // abort every server info query, and the client would never learn what is wrong with the server.
-        let needsHeartbeat = serverInfoIndex != nil && exchange(&hasReplicas, with: false)
-        var texts = (needsHeartbeat ? [MySQLStatements.heartbeat] : []) + ["START TRANSACTION", MySQLStatements.server]
+        var texts = ["START TRANSACTION", MySQLStatements.server]
         var statementIndices: [Int?] = texts.map { _ in nil }
         for (index, statement) in statements.enumerated() {
             let own = MySQLStatements.texts(for: statement, dialect: dialect)
@@ -238,9 +229,7 @@ extension MySQLConnection {
         self.phase = .idle
         switch phase {
         case .preparing: handler(.opened)
-        case .running:
-            if let serverInfoIndex { hasReplicas = results[serverInfoIndex][Handshake.replicaColumn] ?? 0 > 0 }
-            handler(.committed(results, server: server))
+        case .running: handler(.committed(results, server: server))
         case .rollingBack(let failure): handler(.rolledBack(failure))
         case .dialling, .idle, .closed: preconditionFailure("received a result with no query in progress")
         }

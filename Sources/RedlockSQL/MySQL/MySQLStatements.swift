@@ -35,22 +35,9 @@ enum MySQLStatements {
     static let server =
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
-    /// A dummy write that lets an idle server notice a failover quickly.
-    ///
-    /// In a failover, the promoted replica disconnects. The old primary notices only after it has tried to replicate
-    /// two more writes. Without the heartbeat, that could take two renewals, and the holder would restore its key on
-    /// the new primary too late.
-    ///
-    /// The statement changes an unused column in the row with the empty key, at most once every 400 ms.
-    static let heartbeat = """
-        UPDATE redlock SET expires = UTC_TIMESTAMP(6) - INTERVAL 1 DAY WHERE resource = ''
-        AND NOT TIMESTAMPDIFF(MICROSECOND, expires, UTC_TIMESTAMP(6) - INTERVAL 1 DAY) BETWEEN 0 AND 400000
-        """
-
     /// Selects MariaDB or MySQL syntax. The two servers keep their status variables in different schemas.
     struct Dialect: Hashable {
         var isMariaDB = true
-
     }
 
     /// The advice that error messages give if the user lacks a permission.
@@ -237,16 +224,10 @@ enum MySQLStatements {
     ///   the difference is constant until a restart.
     /// - The server identity includes `server_id`, which always differs between a replica and its primary.
     /// - Only `read_only` marks a server as a replica, because a valid node may replicate other databases.
-    /// - On MySQL with the binary log on, a replica count of zero is reported as unknown, because only users with the
-    ///   PROCESS privilege can see replicas.
     private static func serverInfo(_ dialect: Dialect) -> [String] {
         let isMariaDB = dialect.isMariaDB
         let schema = isMariaDB ? "information_schema" : "performance_schema"
         let table = "WHERE table_schema = DATABASE() AND table_name = 'redlock'"
-        // Put this subquery in a version comment (`/*!80022 … */`), so that MySQL before 8.0.22 skips it. Those
-        // versions lack `performance_schema.processlist`.
-        let senders =
-            " /*!80022 + (SELECT COUNT(*) FROM performance_schema.processlist WHERE command LIKE 'Binlog Dump%') */"
         let text = """
             SELECT CASE
             WHEN galera <> '' AND (quorate = 0 OR EXISTS (SELECT 1 FROM \(schema).global_variables
@@ -259,12 +240,12 @@ enum MySQLStatements {
             @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
             AND (NOT @@log_bin OR @@sync_binlog = 1),
             CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port, UNIX_TIMESTAMP() - uptime),
-            NULLIF(galera, ''), \(isMariaDB ? "replicas" : "IF(@@log_bin, NULLIF(0\(senders), 0), 0)")
+            NULLIF(galera, '')
             FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
-            SUM(VARIABLE_VALUE = 'Primary') AS quorate, CAST(SUM(IF(VARIABLE_NAME = 'SLAVES_CONNECTED', VARIABLE_VALUE, 0)) AS SIGNED) AS replicas,
+            SUM(VARIABLE_VALUE = 'Primary') AS quorate,
             MAX(IF(VARIABLE_NAME LIKE 'WSREP%UUID', LEFT(VARIABLE_VALUE, 64), '')) AS galera
             FROM \(schema).global_status WHERE VARIABLE_NAME IN
-            ('UPTIME', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS', 'SLAVES_CONNECTED')) AS status
+            ('UPTIME', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS')) AS status
             LEFT JOIN redlock ON resource = ''
             """
         return [text]

@@ -252,8 +252,7 @@ struct PostgreSQLStatements {
         (pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription_rel JOIN pg_subscription feed
         ON feed.oid = srsubid WHERE srrelid = own.oid AND feed.subenabled))::int,
         line.owner, line.holder, \(microseconds("clock_timestamp()")),
-        \(identityColumns(table: "own.oid")),
-        (SELECT count(*) FROM pg_stat_replication WHERE application_name <> 'pg_basebackup')
+        \(identityColumns(table: "own.oid"))
         FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isMarker)
         WHERE own.oid = '\(table)'::regclass
         """
@@ -265,7 +264,7 @@ struct PostgreSQLStatements {
         """
         SELECT CASE WHEN NOT pg_is_in_recovery() AND current_setting('transaction_read_only')::bool THEN '\(Self.readOnly)' END,
         pg_is_in_recovery()::int, '\(SQLServer.tableVersion)', NULL, NULL,
-        \(identityColumns(table: "to_regclass('\(table)')::oid")), NULL FROM pg_control_system()
+        \(identityColumns(table: "to_regclass('\(table)')::oid")) FROM pg_control_system()
         """
     }
 

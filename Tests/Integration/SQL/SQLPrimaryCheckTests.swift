@@ -8,24 +8,12 @@ import Testing
 
 @Suite("A holder that cannot log in to its SQL server again", .timeLimit(.minutes(3)), .throttled(.servers))
 struct SQLPrimaryCheckTests {
-    enum Replica: CaseIterable {
-        case none, following, promoted
-    }
-
-    /// Only a user with the PROCESS privilege can count the replicas of MySQL.
-    private func start(_ store: SQLStore) async throws -> any SQLTestServer {
-        let primary = try await store.start(
-            settings: store(postgreSQL: [], mariaDB: ["--log-bin", "--performance-schema=ON"]))
-        if store == .mySQL { try primary.administrate("GRANT PROCESS ON *.* TO client") }
-        return primary
-    }
-
     @Test(
-        "Renewals count unless a replica has left, which may have been promoted", arguments: SQLStore.allCases,
-        Replica.allCases)
-    func cutOff(on store: SQLStore, replica: Replica) async throws {
-        let primary = try await start(store)
-        let standby = replica == .none ? nil : try await primary.standby()
+        "Renewals count after a replication client has left, which may have been a backup or a change feed",
+        arguments: SQLStore.allCases)
+    func cutOff(on store: SQLStore) async throws {
+        let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"]))
+        let standby = try await primary.standby()
         var link = LinkSettings(port: primary.port)
         link.serverSpeaksFirst = store != .postgreSQL
         let proxy = try LinkProxy(links: [link])
@@ -42,13 +30,9 @@ struct SQLPrimaryCheckTests {
         try await lease.extend()
 
         proxy.change(0) { $0.port = 1 }
-        if replica == .promoted { try standby?.promote() }
-        // MySQL and MariaDB notice that at the second heartbeat. No renewal is due in this time.
+        try standby.promote()
         try await Task.sleep(for: primaryCheckLifetime + .seconds(3))
-        let isExtended = (try? await lease.extend()) != nil
-        #expect(isExtended == (replica != .promoted))
-
-        // The connection has stayed open in all cases.
+        try await lease.extend()
         await lease.release()
         #expect(primary.value(of: "r") == nil)
         await redlock.shutdown()

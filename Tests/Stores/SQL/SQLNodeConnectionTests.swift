@@ -15,7 +15,7 @@ struct SQLNodeConnectionTests {
         let canListen = false
 
         static let serverInfo: [String?] = [
-            nil, "0", SQLServer.tableVersion, "", "1", "1", "server", "process", nil, "0",
+            nil, "0", SQLServer.tableVersion, "", "1", "1", "server", "process", nil,
         ]
 
         init(_ handler: @escaping (SQLEvent) -> Void) {
