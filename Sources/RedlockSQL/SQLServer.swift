@@ -44,13 +44,11 @@ struct SQLServer {
     var store: Store { address.store }
 
     func connection(
-        _ loop: EventLoop, order: AddressOrder, isForPrimaryCheck: Bool, _ handler: @escaping (SQLEvent) -> Void
+        _ loop: EventLoop, order: AddressOrder, _ handler: @escaping (SQLEvent) -> Void
     ) -> any SQLConnection {
         #if PostgreSQL
         if store == .postgreSQL {
-            return PostgreSQLConnection(
-                to: address, by: postgreSQL, order: order, loop: loop, isForPrimaryCheck: isForPrimaryCheck,
-                handler: handler)
+            return PostgreSQLConnection(to: address, by: postgreSQL, order: order, loop: loop, handler: handler)
         }
         #endif
         #if MySQL

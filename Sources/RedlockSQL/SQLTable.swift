@@ -1,4 +1,4 @@
-internal import RedlockCore
+package import RedlockCore
 package import RedlockIO
 
 /// The table that holds the locks of a SQL node. An operator creates the table once, with `redlock init` or by hand.
@@ -44,6 +44,11 @@ package enum SQLTable {
         }
     }
 
+    /// Returns the warnings that only `redlock doctor` needs. Blocks.
+    package static func remarks(at address: NodeAddress) throws(Failure) -> [ServerInfo.Remark] {
+        try open(address).remarks()
+    }
+
     /// Performs a client's handshake, and throws if the server is a replica or cannot grant locks for another reason.
     static func checkPrimary(at address: NodeAddress) throws(Failure) {
         let transport: BlockingTransport
@@ -86,6 +91,8 @@ protocol BlockingTable {
     var clock: String { get }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome
+
+    func remarks() throws(SQLTable.Failure) -> [ServerInfo.Remark]
 
     /// Inserts the version row into an emptied table, unless another process has already done so. The row's data-loss
     /// marker is set to `restored`, which tells clients that locks may have been lost.

@@ -51,12 +51,10 @@ package final class SQLTransport: Transport {
 
     /// Creates a connection that tries the node's addresses in this `order`.
     private func makeConnection(
-        to node: Int, order: WritableKeyPath<Node, AddressOrder>, isForPrimaryCheck: Bool = false,
-        _ handler: @escaping (ConnectionEvent) -> Void
+        to node: Int, order: WritableKeyPath<Node, AddressOrder>, _ handler: @escaping (ConnectionEvent) -> Void
     ) -> SQLNodeConnection {
         SQLNodeConnection(loop: loop) {
-            nodes[node].server.connection(
-                loop, order: nodes[node][keyPath: order], isForPrimaryCheck: isForPrimaryCheck, $0)
+            nodes[node].server.connection(loop, order: nodes[node][keyPath: order], $0)
         } handler: { [self] event in
             nodes[node][keyPath: order].observe(event)
             handler(event)
@@ -68,8 +66,7 @@ package final class SQLTransport: Transport {
     }
 
     package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (ConnectionEvent) -> Void) {
-        let connection = makeConnection(
-            to: node, order: \.commandOrder, isForPrimaryCheck: nodes[node].connections.current != nil, handler)
+        let connection = makeConnection(to: node, order: \.commandOrder, handler)
         nodes[node].connections.add(connection, as: id)
         connection.open()
     }

@@ -3,6 +3,10 @@ package import RedlockIO
 internal import RedlockPlatform
 package import RedlockRedis
 
+#if PostgreSQL || MySQL
+internal import RedlockSQL
+#endif
+
 /// Collects the report on each node for `redlock doctor`. All nodes are queried in parallel, each on its own thread.
 package final class Examination: Sendable {
     private typealias Outcome = Result<ServerReport, ProbeFailure>
@@ -75,6 +79,9 @@ package final class Examination: Sendable {
                 address.store == .redis
                 ? try Probe.ask(node: address, key: key, keySpaces: keySpaces, policy: policy, until: deadline)
                 : ServerReport(try Probe.ask(address, by: makeTransport, until: deadline), policy: policy)
+            #if PostgreSQL || MySQL
+            report.remarks += (try? SQLTable.remarks(at: address)) ?? []
+            #endif
             // Check whether the node's host names lead to several primaries. Skip the check for etcd, Sentinels and
             // clusters, because their members agree on one primary.
             if address.store != .etcd, report.topology == nil {

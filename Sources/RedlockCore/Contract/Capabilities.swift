@@ -15,9 +15,6 @@ package struct Capabilities: Hashable, Sendable {
     package var isPipelined = true
     /// Whether an old primary can keep accepting writes after a failover has replaced it.
     package var canBeDeposed = true
-    /// Whether a connection that was opened for a ``PrimaryCheck`` can also run lock commands. False for PostgreSQL,
-    /// where such a connection skips the expensive setup that lock commands need.
-    package var canSelectAnyDial = true
     /// The number of round trips that one command may need. The node timeout is multiplied by this number.
     package var roundTrips: Int64 = 1
     /// The minimum time after which a connection attempt counts as failed, even with a shorter connect timeout. SQL
@@ -30,8 +27,7 @@ package struct Capabilities: Hashable, Sendable {
     /// PostgreSQL. A command may need three round trips on a SQL server: it waits for the transaction in progress, runs
     /// its own transaction, and retries once.
     package static let postgreSQL = Capabilities(
-        store: "PostgreSQL", hasChannels: true, canSelectAnyDial: false, roundTrips: 3,
-        shortestDialTimeout: .seconds(10))
+        store: "PostgreSQL", hasChannels: true, roundTrips: 3, shortestDialTimeout: .seconds(10))
     package static let mariaDB = Capabilities(
         store: "MariaDB or MySQL", isPipelined: false, roundTrips: 3, shortestDialTimeout: .seconds(10))
     /// The capabilities of etcd. The minimum TTL is long, because etcd counts whole seconds and checks for expiry only

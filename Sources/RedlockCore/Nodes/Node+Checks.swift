@@ -198,8 +198,7 @@ extension Node {
     /// both reach the same server and the old connection is alive. Otherwise disconnects.
     mutating func confirmOrDisconnect(by dial: Dial, info: ServerInfo, into batch: inout Batch) {
         guard let seen = trust.lossTracker.seen else { return }
-        // On PostgreSQL, the new connection does not read the data-loss marker, so `isUnchanged` may mistake a copy of
-        // the server for the original. Compare the server names too.
+        // Compare the names too, because a copy of the server has the same data-loss marker.
         guard info.name == seen.name, trust.lossTracker.isUnchanged(info) else {
             // If another server has taken over, invalidate the data-loss marker on the old server, which will miss all
             // locks granted from now on. If the old server ever becomes the primary again, clients see the invalid

@@ -189,10 +189,9 @@ extension Node {
             dialer.endAll(&batch)
             // If the node is already connected, this new connection was opened to check that the server is still the
             // primary. It cannot be a leftover reconnect attempt: those are cancelled when a connection opens.
-            let canSelect = !isConnected || batch.policy.stores[index].canSelectAnyDial
             if isConnected { confirmOrDisconnect(by: dial, info: info, into: &batch) }
             // If the new connection will not be used for commands, `endDial` below closes it.
-            if canSelect, !isConnected { return select(dial, info: info, into: &batch) }
+            if !isConnected { return select(dial, info: info, into: &batch) }
         }
         batch.directives.append(.endDial(node: index, id))
     }

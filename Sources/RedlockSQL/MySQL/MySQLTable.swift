@@ -1,5 +1,6 @@
 #if MySQL
 internal import CRedlockMariaDB
+internal import RedlockCore
 internal import RedlockIO
 
 struct MySQLTable: BlockingTable {
@@ -22,6 +23,8 @@ struct MySQLTable: BlockingTable {
         for statement in MySQLStatements.table.split(separator: ";\n") { try run(String(statement)) }
         return .made
     }
+
+    func remarks() throws(SQLTable.Failure) -> [ServerInfo.Remark] { [] }
 
     func restoreVersionRow() throws(SQLTable.Failure) {
         try run(

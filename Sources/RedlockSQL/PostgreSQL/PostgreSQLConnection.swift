@@ -21,9 +21,6 @@ internal import RedlockIO
     private let connector: SQLConnector<PostgreSQLHandle>
     private let order: AddressOrder
     private let handler: (SQLEvent) -> Void
-    /// Whether this connection only checks that the address still leads to the same primary. Such a connection prepares
-    /// no statements, and runs one transaction, which reads the server's identity.
-    private let isForPrimaryCheck: Bool
     private var phase = Phase.dialling
     private var handle: PostgreSQLHandle?
     private var socket: ForeignSocket?
@@ -50,19 +47,16 @@ internal import RedlockIO
 
     /// The queries that are sent at the start of each transaction.
     private var preamble: [PostgreSQLCall] {
-        let check = PostgreSQLCall.prepared(.checkOwner, [])
-        guard isPooled else { return [check] }
-        return [.text("SET transaction_isolation = 'read committed'")] + settings + [check, .text(statements.server)]
+        guard isPooled else { return [] }
+        return [.text("SET transaction_isolation = 'read committed'")] + settings + [.text(statements.server)]
     }
 
     init(
         to address: NodeAddress, by connector: SQLConnector<PostgreSQLHandle>, order: AddressOrder, loop: EventLoop,
-        isForPrimaryCheck: Bool = false,
         handler: @escaping (SQLEvent) -> Void
     ) {
         statements = PostgreSQLStatements(schema: address.schema)
         self.loop = loop
-        self.isForPrimaryCheck = isForPrimaryCheck
         self.address = address
         self.connector = connector
         self.order = order
@@ -116,7 +110,6 @@ extension PostgreSQLConnection {
         else {
             return endWithLastError()
         }
-        guard !isForPrimaryCheck else { return becomeOpen() }
         send(.text(PostgreSQLStatements.process))
         sync(expecting: [true])
     }
@@ -132,7 +125,7 @@ extension PostgreSQLConnection {
         isPooled = process[0] != Int64(unsafe libpq.PQbackendPID(connection))
         guard !isPooled else { return becomeOpen() }
         phase = .preparing
-        let calls = settings + [.text(statements.text(.checkOwner)), .text(PostgreSQLStatements.keepAlive)]
+        let calls = settings + [.text(PostgreSQLStatements.keepAlive)]
         let names = PostgreSQLStatements.Name.allCases
         for call in calls { send(call) }
         for name in names { _ = unsafe libpq.PQsendPrepare(connection, name.rawValue, statements.text(name), 0, nil) }
@@ -145,12 +138,6 @@ extension PostgreSQLConnection {
 extension PostgreSQLConnection {
     func run(_ statements: [SQLStatement]) {
         guard unsafe connection != nil else { return }
-        guard !isForPrimaryCheck else {
-            precondition(statements == [.serverInfo], "a connection for a primary check must only run the handshake")
-            send(.text(PostgreSQLStatements.searchPath, [.text("true")]))
-            send(.text(self.statements.identity))
-            return sync(expecting: [false, true])
-        }
         let preamble = preamble
         for call in preamble { send(call) }
         preambleLeft = preamble.count

@@ -46,7 +46,6 @@ enum PostgreSQLMessage {
         case "40P01", "40001": return failure(.transient, "PostgreSQL: \(text)")
         case "55P03":
             return failure(.briefWait, "PostgreSQL: \(SQLServer.locked) (\(code))")
-        case "22012": return failure(.server, "PostgreSQL: \(PostgreSQLTrust.refusal)", .denied)
         case "25006": return failure(.server, "PostgreSQL: \(text)", .replica)
         case "42501":
             let grant =

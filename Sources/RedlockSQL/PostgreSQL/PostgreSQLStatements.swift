@@ -9,7 +9,6 @@ internal import RedlockCore
 /// All times come from `clock_timestamp()`, because functions such as `now()` return the start time of the transaction.
 struct PostgreSQLStatements {
     enum Name: String, CaseIterable {
-        case checkOwner
         case take
         case extend
         case shorten
@@ -35,8 +34,6 @@ struct PostgreSQLStatements {
 
     func text(_ name: Name) -> String {
         switch name {
-        case .checkOwner:
-            PostgreSQLTrust.check(of: table)
         case .take:
             // Lock the row only if its key has expired, and skip a row that another client is acquiring. If a refused
             // acquire locked the row too, competing clients would have to wait for each other's commits.
@@ -239,10 +236,11 @@ struct PostgreSQLStatements {
         """
         SELECT CASE WHEN pg_is_in_recovery() THEN NULL
         WHEN current_setting('transaction_read_only')::bool
-        THEN '\(Self.readOnly)'
+        THEN 'default_transaction_read_only is on; set it to off for this user'
         WHEN NOT (has_table_privilege(own.oid, 'INSERT') AND has_table_privilege(own.oid, 'UPDATE')
         AND has_table_privilege(own.oid, 'DELETE')) THEN 'a permission is missing; \(Self.grant)'
-        WHEN row_security_active(own.oid) THEN 'row security may hide locks; ALTER TABLE redlock DISABLE ROW LEVEL SECURITY'
+        WHEN line.owner IS NULL AND row_security_active(own.oid)
+        THEN 'row security hides the locks from this user; ALTER TABLE redlock DISABLE ROW LEVEL SECURITY'
         WHEN own.relkind = 'p' OR EXISTS (SELECT FROM pg_inherits WHERE own.oid IN (inhparent, inhrelid))
         THEN 'the table is partitioned or is a partition; drop it, and run redlock init'
         WHEN own.relpersistence <> 'p' THEN 'a crash would empty the table; ALTER TABLE redlock SET LOGGED'
@@ -252,32 +250,12 @@ struct PostgreSQLStatements {
         (pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription_rel JOIN pg_subscription feed
         ON feed.oid = srsubid WHERE srrelid = own.oid AND feed.subenabled))::int,
         line.owner, line.holder, \(microseconds("clock_timestamp()")),
-        \(identityColumns(table: "own.oid"))
-        FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isMarker)
-        WHERE own.oid = '\(table)'::regclass
-        """
-    }
-
-    /// A query that checks whether the address still leads to the same primary. It has the columns of
-    /// ``serverInfoText``, but does not read the table. So it needs no check for untrusted code (``PostgreSQLTrust``).
-    var identity: String {
-        """
-        SELECT CASE WHEN NOT pg_is_in_recovery() AND current_setting('transaction_read_only')::bool THEN '\(Self.readOnly)' END,
-        pg_is_in_recovery()::int, '\(SQLServer.tableVersion)', NULL, NULL,
-        \(identityColumns(table: "to_regclass('\(table)')::oid")) FROM pg_control_system()
-        """
-    }
-
-    private static let readOnly = "default_transaction_read_only is on; set it to off for this user"
-
-    /// Returns the SQL for columns 6 to 9 of the server info: durability, server identity, process identity and Galera
-    /// cluster (always null).
-    private func identityColumns(table oid: String) -> String {
-        """
         (current_setting('fsync')::bool AND current_setting('full_page_writes')::bool)::int,
-        concat_ws('.', system_identifier, (SELECT oid FROM pg_database WHERE datname = current_database()), \(oid),
+        concat_ws('.', system_identifier, (SELECT oid FROM pg_database WHERE datname = current_database()), own.oid,
         \(Self.timeline)),
         concat_ws(':', system_identifier, current_setting('port'), \(microseconds("pg_postmaster_start_time()"))), NULL
+        FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isMarker)
+        WHERE own.oid = '\(table)'::regclass
         """
     }
 

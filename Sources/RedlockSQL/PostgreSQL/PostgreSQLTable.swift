@@ -1,4 +1,5 @@
 #if PostgreSQL
+internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
 
@@ -19,9 +20,26 @@ final class PostgreSQLTable: BlockingTable {
     var clock: String { statements.text(.clock) }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome {
-        let exists = try handle.transaction("SELECT (to_regclass('\(statements.table)') IS NOT NULL)::int")[0] == 1
-        try handle.transaction((exists ? "" : statements.creation) + statements.text(.checkOwner))
-        return exists ? .found : .made
+        guard try run("SELECT (to_regclass('\(name)') IS NOT NULL)::int")[0] == 1 else {
+            try run(statements.creation)
+            return .made
+        }
+        guard case let stranger?? = try run(PostgreSQLInspection(table: name).stranger).row.first else { return .found }
+        throw SQLTable.Failure(
+            "the table redlock belongs to the role \(stranger.excerpt()), which could run code as its clients. "
+                + "If you trust that role, run `redlock init` as that role. Otherwise drop the table, "
+                + "or add ?schema=NAME to the URL")
+    }
+
+    func remarks() throws(SQLTable.Failure) -> [ServerInfo.Remark] {
+        let inspection = PostgreSQLInspection(table: name)
+        func remark(_ seen: String, removals query: String) throws(SQLTable.Failure) -> [ServerInfo.Remark] {
+            let removals = try run(query).row.compactMap { $0?.excerpt(500) }
+            let risk = "Such code runs with the permissions of each client, and can give a lock two holders."
+            return removals.isEmpty ? [] : [.init(seen: seen, risk: risk, change: removals.joined(separator: " "))]
+        }
+        return try remark("the table redlock has triggers or other code", removals: inspection.code)
+            + remark("another role may add code to the table redlock", removals: inspection.grants)
     }
 
     func restoreVersionRow() throws(SQLTable.Failure) {
@@ -46,7 +64,7 @@ final class PostgreSQLTable: BlockingTable {
 
     @discardableResult
     func run(_ text: String) throws(SQLTable.Failure) -> SQLResult {
-        try handle.transaction("\(statements.text(.checkOwner)); \(text)")
+        try handle.transaction(text)
     }
 }
 #endif
