@@ -12,9 +12,6 @@ protocol SQLConnection: AnyObject {
     /// Whether the connection supports subscriptions. Valid once the connection is open.
     var canListen: Bool { get }
 
-    /// The time at which the DNS lookup finished, on the `BootClock`. Valid once the connection is open.
-    var resolvedAt: Int64? { get }
-
     /// Closes the connection without calling the handler.
     ///
     /// - Parameter discardUnsent: Whether to discard data that has not left this machine yet, so that the server never

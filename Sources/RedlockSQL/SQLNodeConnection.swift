@@ -21,7 +21,6 @@ final class SQLNodeConnection {
     private let connection: any SQLConnection
     private let time: TimeSource
     private let handler: (ConnectionEvent) -> Void
-    private let dialledAt = BootClock.nanoseconds
     private var phase = Phase.connecting
     private var queue: [SQLCommandPlan] = []
     /// The identity of the server that ran the handshake.
@@ -117,8 +116,7 @@ final class SQLNodeConnection {
             end("a proxy has routed the connection to another server", kind: .unreachable)
         case (.committed(let results, let server), .handshake):
             self.server = server
-            let lookupTime = Nanoseconds((connection.resolvedAt ?? dialledAt) - dialledAt)
-            handleHandshake(Handshake(serverInfo: results.last?.row ?? [], lookupTime: lookupTime))
+            handleHandshake(Handshake(serverInfo: results.last?.row ?? []))
         case (.rolledBack(let failure), .handshake):
             end(failure.reason, kind: failure.outage)
         case (.committed(let results, _), .busy(var batch)):

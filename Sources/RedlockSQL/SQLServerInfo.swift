@@ -16,7 +16,7 @@ extension Handshake {
     /// 9. the ID of the Galera cluster; null for a standalone server.
     ///
     /// Replicas are not counted, because an ordinary user cannot tell them from backups and change feeds.
-    init(serverInfo row: [String?], lookupTime: Nanoseconds = .zero) {
+    init(serverInfo row: [String?]) {
         guard row.count == 9, let server = row[6], let process = row[7] else {
             self = .unfit("the server did not identify itself")
             return
@@ -32,7 +32,6 @@ extension Handshake {
             name: cluster ?? process, incarnation: String(incarnation.utf8.digest, radix: 16),
             clock: Answer.clock(microseconds: row[4].flatMap { Int64($0) }).wallClock,
             marker: row[3] == "" ? nil : row[3])
-        serverInfo.lookupTime = lookupTime
         serverInfo.isReplica = row[1] == "1"
         if !isDurable { serverInfo.remarks = [Self.notDurable] }
         self = .server(serverInfo)

@@ -20,9 +20,6 @@ package struct ServerInfo: Hashable, Sendable {
     package var clock: Nanoseconds?
     /// The text of the ``DataLossMarker``; nil if there is none.
     package var marker: String?
-    /// The duration of the DNS lookup for this connection. ``PrimaryCheck`` treats the end of the lookup as the time at
-    /// which the node's address led to this server.
-    package var lookupTime = Nanoseconds.zero
     /// The reason why the server reports no ``incarnation``, with advice if there is any.
     package var identityProblem: String?
     /// The reason why the server reports no ``clock``.

@@ -213,7 +213,7 @@ extension Node {
         guard dial.startedAt < replaceableFrom(batch.policy) else {
             return disconnect(reason: "the server responds only on a new connection", kind: .unreachable, into: &batch)
         }
-        trust.primaryCheck.confirm(at: dial.startedAt + info.lookupTime)
+        trust.primaryCheck.confirm(at: dial.startedAt)
         forgetFailedPrimaryChecks(at: batch.context)
     }
 

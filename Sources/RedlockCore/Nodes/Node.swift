@@ -202,8 +202,8 @@ extension Node {
         state = .connected(OpenConnection(dial, at: batch.now))
         connectionDenial.recordAcceptance()
         batch.report(.connected(node: index))
-        // The exact age of `info` is unknown, so assume the worst: the server produced it right after the DNS lookup.
-        sendOpeningCommands(after: info, askedAt: dial.startedAt + info.lookupTime, into: &batch)
+        // The exact age of `info` is unknown, so assume the worst: the server produced it when the dial began.
+        sendOpeningCommands(after: info, askedAt: dial.startedAt, into: &batch)
     }
 
     /// Handles a connection attempt that has exceeded its timeout. The attempt continues in the background. Meanwhile

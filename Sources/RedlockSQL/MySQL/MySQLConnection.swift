@@ -87,8 +87,6 @@ internal import RedlockIO
 // MARK: - Opening
 
 extension MySQLConnection {
-    var resolvedAt: Int64? { handle?.resolvedAt }
-
     func open() {
         connector.dial(address, order: order) { [self] outcome in
             guard case .dialling = phase else { return }

@@ -7,8 +7,6 @@ internal import RedlockPlatform
 /// Owns an open libmariadb connection, and closes the connection in `deinit`.
 @safe final class MySQLHandle {
     let pointer: UnsafeMutablePointer<MYSQL>
-    /// The time at which the DNS lookup finished, on the `BootClock`.
-    private(set) var resolvedAt: Int64?
     private var hasTimedOut = false
     private var lacksTLS = false
 
@@ -62,8 +60,8 @@ internal import RedlockPlatform
         return handle
     }
 
-    /// Connects synchronously, and returns true on success. Calls libmariadb one step at a time, so that
-    /// `resolvedAt` can record the end of the DNS lookup.
+    /// Connects synchronously, and returns true on success. Calls libmariadb one step at a time, so that the TCP
+    /// connect gets its own timeout, and addresses can be skipped.
     private func open(host: String, port: UInt16, as address: NodeAddress, order: AddressOrder) -> Bool {
         let skipped = Self.hostsToSkip(of: host, port: port, order: order)
         let texts: [String?] = [host, address.user, address.password, address.databaseName]
@@ -72,7 +70,6 @@ internal import RedlockPlatform
             var result: UnsafeMutablePointer<MYSQL>?
             var awaited = unsafe libmariadb.mysql_real_connect_start(
                 &result, pointer, text(0), text(1), text(2), text(3), UInt32(port), nil, UInt(CLIENT_MULTI_STATEMENTS))
-            resolvedAt = BootClock.nanoseconds
             while awaited != 0 {
                 var event = wait(for: awaited)
                 if event & MYSQL_WAIT_WRITE != 0 {

@@ -217,7 +217,7 @@ enum MySQLStatements {
         ]
     }
 
-    /// Returns the server info query. For its columns, see ``Handshake/init(serverInfo:lookupTime:)``. Notes on the
+    /// Returns the server info query. For its columns, see ``Handshake/init(serverInfo:)``. Notes on the
     /// columns:
     ///
     /// - The process identity includes the start time, `UNIX_TIMESTAMP() - uptime`. Both values count whole seconds, so

@@ -84,8 +84,6 @@ internal import RedlockIO
 // MARK: - Opening
 
 extension PostgreSQLConnection {
-    var resolvedAt: Int64? { handle?.resolvedAt }
-
     func open() {
         connector.dial(address, order: order) { [self] outcome in
             guard case .dialling = phase else { return }

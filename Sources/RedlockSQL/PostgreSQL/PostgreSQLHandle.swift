@@ -7,13 +7,8 @@ internal import RedlockCore
 /// Owns an open libpq connection, and closes the connection in `deinit`. Only one thread at a time may use a handle.
 @safe final class PostgreSQLHandle: @unchecked Sendable {
     let pointer: OpaquePointer
-    /// The time at which the DNS lookup finished, on the `BootClock`.
-    let resolvedAt: Int64
 
-    private init(_ pointer: OpaquePointer, resolvedAt: Int64) {
-        unsafe self.pointer = unsafe pointer
-        self.resolvedAt = resolvedAt
-    }
+    private init(_ pointer: OpaquePointer) { unsafe self.pointer = unsafe pointer }
 
     deinit { unsafe libpq.PQfinish(pointer) }
 
@@ -30,25 +25,24 @@ internal import RedlockCore
         if let failure = libpqLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
         guard address.otherMembers.isEmpty else { return try PrimarySearch.connect(to: address, name: name) }
         let hosts = try hosts(of: address, order: order)
-        let resolvedAt = BootClock.nanoseconds
         // After a timeout, retry with the remaining IP addresses. libpq itself tries the next address after a refused
         // connection, but not after a timeout.
         for first in hosts.indices {
             let parameters = try parameters(for: address, hosts: hosts[first...], name: name)
-            if let handle = try connect(with: parameters, resolvedAt: resolvedAt, order: order) { return handle }
+            if let handle = try connect(with: parameters, order: order) { return handle }
         }
         throw timedOut
     }
 
     /// Connects with these libpq parameters. Returns nil if the TCP connect times out.
-    private static func connect(with parameters: [(String, String)], resolvedAt: Int64, order: AddressOrder)
+    private static func connect(with parameters: [(String, String)], order: AddressOrder)
         throws(DialFailure) -> PostgreSQLHandle?
     {
         let pointer = unsafe withCStrings(parameters.map(\.0)) { names in
             unsafe withCStrings(parameters.map(\.1)) { values in unsafe libpq.PQconnectStartParams(names, values, 0) }
         }
         guard let pointer = unsafe pointer else { throw DialFailure("out of memory") }
-        let handle = unsafe PostgreSQLHandle(pointer, resolvedAt: resolvedAt)
+        let handle = unsafe PostgreSQLHandle(pointer)
         _ = unsafe libpq.PQsetNoticeReceiver(pointer, { _, _ in }, nil)
         // Make error messages include the SQLSTATE code. This option is set before the connection opens, so that it
         // covers connect errors too. libpq's blocking connect would not allow that, hence the polling loop below.

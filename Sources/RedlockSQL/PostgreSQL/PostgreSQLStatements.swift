@@ -228,7 +228,7 @@ struct PostgreSQLStatements {
         set_config('tcp_keepalives_count', '3', false)
         """
 
-    /// The server info query. For its columns, see ``Handshake/init(serverInfo:lookupTime:)``.
+    /// The server info query. For its columns, see ``Handshake/init(serverInfo:)``.
     ///
     /// The server's identity includes the timeline, which changes on a promotion, and the table's OID, which changes
     /// when the table is restored from a dump.

@@ -16,13 +16,6 @@ struct SlowDialTests {
         script.advance(by: ReconnectBackoff.firstDelay)
     }
 
-    private func handshake(_ script: Script, lookupTime: Nanoseconds) -> Handshake {
-        guard case .server(var serverInfo) = script.handshake(of: 0) else { return .unfit("no server") }
-        serverInfo.replicas = .lagging
-        serverInfo.lookupTime = lookupTime
-        return .server(serverInfo)
-    }
-
     @Test("The first dial of a process gets 10 s on SQL, and the connect timeout on Redis and etcd, also in one list")
     func firstDial() {
         play(on: [.redis, .etcd, .postgreSQL, .mariaDB]) { script in
@@ -83,17 +76,6 @@ struct SlowDialTests {
         }
     }
 
-    @Test("A new connection's identity check is dated from the end of the DNS lookup", arguments: [0, 5] as [Int64])
-    func lookupTime(seconds: Int64) {
-        play { script in
-            script.advance(by: .seconds(5))
-            script.handle(.connected(node: 0, script.openDials(0)[0], handshake(script, lookupTime: .seconds(seconds))))
-            let lock = script.acquire()
-            script.serve(0)
-            #expect(script.wasGranted(lock) == (seconds == 5))
-        }
-    }
-
     @Test(
         "A request without a wait survives a 5 s delay in the first connection or in a failover check",
         arguments: [false, true])
@@ -106,8 +88,7 @@ struct SlowDialTests {
                 script.advance(by: .milliseconds(50))
             }
             #expect(script.takeAnswers() == [])
-            let handshake = handshake(script, lookupTime: .seconds(5))
-            script.handle(.connected(node: 0, script.openDials(0)[0], handshake))
+            script.handle(.connected(node: 0, script.openDials(0)[0], script.handshake(of: 0)))
             script.run(for: .seconds(1))
             #expect(script.wasGranted(lock))
         }

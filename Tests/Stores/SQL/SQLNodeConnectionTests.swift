@@ -22,8 +22,6 @@ struct SQLNodeConnectionTests {
             self.handler = handler
         }
 
-        var resolvedAt: Int64?
-
         func open() { handler(.opened) }
 
         func run(_ statements: [SQLStatement]) {
