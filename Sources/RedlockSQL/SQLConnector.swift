@@ -1,5 +1,6 @@
 internal import RedlockCore
 internal import RedlockIO
+internal import RedlockPlatform
 
 /// The reason why a connection could not be opened, or was lost.
 struct DialFailure: Error, Hashable {
@@ -17,6 +18,16 @@ struct DialFailure: Error, Hashable {
 /// After a failover, the new primary grants no new locks for a short time (the quarantine). A holder must restore its
 /// lock there within that time, so it must give up on the dead primary quickly.
 let tcpConnectTimeout: Int32 = 2_000
+
+#if PostgreSQL || MySQL
+/// Makes the kernel end a connection whose packets have been lost for 30 s, whether it is idle or not. The engine may
+/// keep a silent SQL connection open without a limit, and by default TCP retransmits for 15 minutes.
+func detectDeadPeer(of socket: Int32) {
+    KeepAlive.enable(on: socket)
+    var milliseconds = (KeepAlive.idleSeconds + KeepAlive.intervalSeconds * KeepAlive.probes) * 1_000
+    _ = unsafe setsockopt(socket, Int32(IPPROTO_TCP), TCP_USER_TIMEOUT, &milliseconds, 4)
+}
+#endif
 
 /// Connects to one server on a background thread, because the client libraries block on DNS lookups and file reads.
 final class SQLConnector<Handle> {

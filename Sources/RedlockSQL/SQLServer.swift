@@ -13,7 +13,11 @@ struct SQLServer {
     static let keyMissing = "the table redlock has no primary key; run ALTER TABLE redlock ADD PRIMARY KEY (resource)"
     static let versionRowMissing = "the table redlock has been emptied; run `redlock init` to repair it"
     static let locked =
-        "another session has locked the row or the table for too long; if it is a backup, exclude the table redlock"
+        "another session has locked the row or the table for too long: its commit may be waiting for a synchronous "
+        + "standby, or a backup may not exclude the table redlock"
+    static let standbyMissing = ServerInfo.Remark(
+        seen: "commits are waiting for a synchronous standby", risk: "No lock can be acquired or renewed.",
+        change: "Bring the standby back, or turn synchronous replication off. See docs/stores.md.", costsVote: true)
 
     var address: NodeAddress
     #if PostgreSQL

@@ -119,6 +119,10 @@ package enum Limits {
     /// (``PrimaryCheck``). The client checks more often if it suspects a failover.
     static let dialIntervalWithEvidence = Nanoseconds.seconds(16)
 
+    /// The minimum time between two replacements of a silent SQL connection, unless a grant or a renewal has succeeded
+    /// in between. A standby gets neither, and without this limit could replace only one connection in its life.
+    static let replacementInterval = Nanoseconds.seconds(600)
+
     /// The time for which a failover is suspected after a replica has disappeared. Sentinel needs 30 s to detect a
     /// failure by default, and 60 s with some Kubernetes charts.
     package static let failoverSuspicion = Nanoseconds.seconds(120)

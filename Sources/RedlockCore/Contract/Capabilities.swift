@@ -15,6 +15,9 @@ package struct Capabilities: Hashable, Sendable {
     package var isPipelined = true
     /// Whether an old primary can keep accepting writes after a failover has replaced it.
     package var canBeDeposed = true
+    /// Whether a connection that the client has closed can go on using one of the server's few sessions. A SQL server
+    /// notices the close only after the transaction in progress has committed.
+    package var keepsAbandonedSessions = false
     /// The number of round trips that one command may need. The node timeout is multiplied by this number.
     package var roundTrips: Int64 = 1
     /// The minimum time after which a connection attempt counts as failed, even with a shorter connect timeout. SQL
@@ -27,9 +30,11 @@ package struct Capabilities: Hashable, Sendable {
     /// PostgreSQL. A command may need three round trips on a SQL server: it waits for the transaction in progress, runs
     /// its own transaction, and retries once.
     package static let postgreSQL = Capabilities(
-        store: "PostgreSQL", hasChannels: true, roundTrips: 3, shortestDialTimeout: .seconds(10))
+        store: "PostgreSQL", hasChannels: true, keepsAbandonedSessions: true, roundTrips: 3,
+        shortestDialTimeout: .seconds(10))
     package static let mariaDB = Capabilities(
-        store: "MariaDB or MySQL", isPipelined: false, roundTrips: 3, shortestDialTimeout: .seconds(10))
+        store: "MariaDB or MySQL", isPipelined: false, keepsAbandonedSessions: true, roundTrips: 3,
+        shortestDialTimeout: .seconds(10))
     /// The capabilities of etcd. The minimum TTL is long, because etcd counts whole seconds and checks for expiry only
     /// twice a second. One of the `roundTrips` creates an etcd lease.
     package static let etcd = Capabilities(

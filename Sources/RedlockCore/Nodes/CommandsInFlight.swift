@@ -43,11 +43,6 @@ struct CommandsInFlight: Sendable {
     /// add to its load.
     func usualDelay(_ policy: Policy) -> Nanoseconds { min(lastDelay, policy.lateReplyTimeout) * 2 }
 
-    /// The time at which the connection is considered dead, unless a reply arrives first.
-    func silenceDeadline(_ policy: Policy) -> Instant {
-        silentSince + policy.silenceTimeout
-    }
-
     /// Whether a release, a job's record or the data-loss marker is being written in the background, with no broadcast
     /// waiting for the reply.
     func hasUnawaitedWrites(includingLate: Bool) -> Bool {

@@ -18,13 +18,13 @@ extension Node {
 
     func checkDeadline(isHolding: Bool, policy: Policy) -> Instant {
         guard isWatched(isHolding: isHolding) else { return .distantFuture }
-        let next = min(primaryCheckDeadline(policy), probeDeadline(policy))
+        let next = min(primaryCheckDeadline(isHolding: isHolding, policy: policy), probeDeadline(policy))
         return min(next, isHolding ? sampleDeadline(policy) : .distantFuture)
     }
 
     mutating func sendDueChecks(isHolding: Bool, into batch: inout Batch) {
         guard isWatched(isHolding: isHolding) else { return }
-        confirmIfDue(&batch)
+        confirmIfDue(isHolding: isHolding, into: &batch)
         if isHolding, sampleDeadline(batch.policy) <= batch.now { sampleClock(&batch) }
         probeIfDue(into: &batch)
     }
@@ -34,7 +34,7 @@ extension Node {
         // Check the server for data loss before a renewal, unless the last check is very recent. If the renewal finds
         // its key missing, the client then knows whether a data loss explains that.
         probeIfDue(maximumAge: vote.command.isExtension ? Limits.probeIntervalOfRenewals : .forever, into: &batch)
-        confirmIfDue(&batch)
+        confirmIfDue(isHolding: vote.command.isExtension, into: &batch)
     }
 
     /// Processes the handshake of a new connection, and sends the first commands. Unanswered releases from the
@@ -173,10 +173,10 @@ extension Node {
         // probably just slow, and another connection would only add to its load.
         let isOpening = inFlight.waitingSince == connection.openedAt
         let allowance = isOpening ? policy.quorumWait : inFlight.usualDelay(policy)
-        return inFlight.silentSince + max(policy.silenceBeforeReplacement(of: index), allowance)
+        return abandonableSilence(policy) + max(policy.silenceBeforeReplacement(of: index), allowance)
     }
 
-    private func primaryCheckDeadline(_ policy: Policy) -> Instant {
+    private func primaryCheckDeadline(isHolding: Bool, policy: Policy) -> Instant {
         guard dialer.lateAt == nil else { return .distantFuture }
         let forReplacement = trust.primaryCheck.due(from: replaceableFrom(policy), policy: policy)
         guard trust.needsPrimaryCheck(policy) else { return forReplacement }
@@ -186,12 +186,16 @@ extension Node {
         let overdueAt = max(
             inFlight.waitingSince + policy.dialSpacing, min(inFlight.waitingSince + inFlight.usualDelay(policy), latest)
         )
-        let forCheck = trust.primaryCheck.due(overdueAt: overdueAt, openDial: dialer.latestStart, policy: policy)
+        // Without a lease, nothing is urgent. While dials keep reaching the silent server, double the time between them.
+        let reachedAt = trust.primaryCheck.reachedAt
+        let backoffEnd = isHolding ? overdueAt : reachedAt + max(reachedAt - inFlight.silentSince, .zero)
+        let forCheck = trust.primaryCheck.due(
+            overdueAt: max(overdueAt, backoffEnd), openDial: dialer.latestStart, policy: policy)
         return min(forReplacement, forCheck)
     }
 
-    private mutating func confirmIfDue(_ batch: inout Batch) {
-        if primaryCheckDeadline(batch.policy) <= batch.now { dialer.dial(&batch) }
+    private mutating func confirmIfDue(isHolding: Bool, into batch: inout Batch) {
+        if primaryCheckDeadline(isHolding: isHolding, policy: batch.policy) <= batch.now { dialer.dial(&batch) }
     }
 
     /// Completes a ``PrimaryCheck`` by comparing the new connection (`dial`) with the old one. Confirms the primary if
@@ -211,7 +215,7 @@ extension Node {
             return disconnect(reason: reason, kind: .unreachable, discardUnsent: !isDeposed, into: &batch)
         }
         guard dial.startedAt < replaceableFrom(batch.policy) else {
-            return disconnect(reason: "the server responds only on a new connection", kind: .unreachable, into: &batch)
+            return abandon(reason: "the server responds only on a new connection", into: &batch)
         }
         trust.primaryCheck.confirm(at: dial.startedAt)
         forgetFailedPrimaryChecks(at: batch.context)

@@ -192,7 +192,9 @@ extension Node {
             batch.post(.failed(sent.purpose, error.failure), of: index)
             return nil
         }
-        return (sent.content, trust.vote(for: answer, to: sent.content, sentAt: sent.sentAt, at: batch.context))
+        let vote = trust.vote(for: answer, to: sent.content, sentAt: sent.sentAt, at: batch.context)
+        if vote.isOurs, sent.command.setsKey || sent.command.isExtension { abandonedAt = .distantPast }
+        return (sent.content, vote)
     }
 }
 

@@ -44,6 +44,9 @@ struct Node: Sendable {
     var inFlight = CommandsInFlight()
     var slowPeriod = SlowPeriod()
 
+    /// When the client last closed a silent connection; the distant past if a grant or a renewal has succeeded since.
+    var abandonedAt = Instant.distantPast
+
     var trust: NodeTrust
     var queued = QueuedCommands()
     var outbox = Outbox()
@@ -256,6 +259,25 @@ extension Node {
         endConnection(reason: reason, kind: kind, into: &batch)
     }
 
+    /// The start of a silence for which the connection may be closed; the distant future if it must stay open.
+    ///
+    /// While a SQL server holds commits back, as for a synchronous standby that is away, it still accepts connections
+    /// and answers reads. Each connection falls silent at its first write, and keeps its session after it is closed.
+    /// The rule: *close one silent connection, and another only after a grant or a renewal has succeeded.* So a stall
+    /// costs the server one more session for each process. A dial that finds another server replaces any connection.
+    func abandonableSilence(_ policy: Policy) -> Instant {
+        let isTooSoon = inFlight.silentSince < abandonedAt + Limits.replacementInterval
+        return isTooSoon && policy.stores[index].keepsAbandonedSessions ? .distantFuture : inFlight.silentSince
+    }
+
+    /// Closes a silent connection.
+    mutating func abandon(reason: String, into batch: inout Batch) {
+        abandonedAt = batch.now
+        let cause = "; a commit may be waiting for a synchronous standby or for the disk"
+        let text = batch.policy.stores[index].keepsAbandonedSessions ? reason + cause : reason
+        disconnect(reason: text, kind: .unreachable, into: &batch)
+    }
+
     private mutating func becomeDisconnected(
         reason: String, kind: Outage, expectedBack: Instant, into batch: inout Batch
     ) {
@@ -317,7 +339,7 @@ extension Node {
         case .starting: return inAnyState
         case .disconnected: return min(inAnyState, dialer.lateAt ?? dialer.retryAt)
         case .connected:
-            let timeout = min(nextTimeout(policy), inFlight.silenceDeadline(policy))
+            let timeout = min(nextTimeout(policy), abandonableSilence(policy) + policy.silenceTimeout)
             return min(
                 min(inAnyState, timeout), min(retryDeadline, checkDeadline(isHolding: isHolding, policy: policy)))
         }
@@ -351,8 +373,8 @@ extension Node {
     {
         if nextTimeout(batch.policy) <= receivedUntil {
             timeOutNextCommand(&batch)
-        } else if inFlight.silenceDeadline(batch.policy) <= receivedUntil {
-            disconnect(reason: "the server stopped responding", kind: .unreachable, into: &batch)
+        } else if abandonableSilence(batch.policy) + batch.policy.silenceTimeout <= receivedUntil {
+            abandon(reason: "the server stopped responding", into: &batch)
         } else {
             sendDueChecks(isHolding: isHolding, into: &batch)
             if retryDeadline <= batch.now { resend(outbox.takeRetries(at: batch.now), into: &batch) }

@@ -53,7 +53,7 @@ internal import RedlockPlatform
         }
         guard unsafe address.tls == nil || libmariadb.mysql_get_ssl_cipher(pointer) != nil else { throw noTLS }
         let socket = unsafe libmariadb.mysql_get_socket(pointer)
-        KeepAlive.enable(on: socket)
+        detectDeadPeer(of: socket)
         // libmariadb leaves its socket in blocking mode. With TLS, even its non-blocking calls would then wait for a
         // silent server, and stop the event loop.
         if !blocks { _ = fcntl(socket, F_SETFL, O_NONBLOCK) }

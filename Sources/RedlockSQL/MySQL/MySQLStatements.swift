@@ -35,6 +35,11 @@ enum MySQLStatements {
     static let server =
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
+    /// A query for the commits that have waited for a semi-synchronous replica for seconds. An ordinary user sees only
+    /// its own sessions.
+    static let awaitsReplica =
+        "SELECT id FROM information_schema.processlist WHERE state LIKE 'Waiting for semi-sync ACK%' AND time >= 3"
+
     /// Selects MariaDB or MySQL syntax. The two servers keep their status variables in different schemas.
     struct Dialect: Hashable {
         var isMariaDB = true

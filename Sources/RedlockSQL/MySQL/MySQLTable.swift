@@ -24,7 +24,9 @@ struct MySQLTable: BlockingTable {
         return .made
     }
 
-    func remarks() throws(SQLTable.Failure) -> [ServerInfo.Remark] { [] }
+    func remarks() throws(SQLTable.Failure) -> [ServerInfo.Remark] {
+        try run(MySQLStatements.awaitsReplica).row.isEmpty ? [] : [SQLServer.standbyMissing]
+    }
 
     func restoreVersionRow() throws(SQLTable.Failure) {
         try run(

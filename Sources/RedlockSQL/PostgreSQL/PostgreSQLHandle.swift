@@ -61,7 +61,7 @@ internal import RedlockCore
             if !isAccepted { order.recordConnection(to: SocketAddress(peerOf: unsafe libpq.PQsocket(pointer))) }
             step = unsafe libpq.PQconnectPoll(pointer)
         }
-        KeepAlive.enable(on: unsafe libpq.PQsocket(pointer))
+        detectDeadPeer(of: unsafe libpq.PQsocket(pointer))
         return handle
     }
 

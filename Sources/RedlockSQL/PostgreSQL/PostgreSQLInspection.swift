@@ -1,4 +1,4 @@
-/// The queries with which `redlock init` and `redlock doctor` look for other roles' code on the table.
+/// The queries with which `redlock init` and `redlock doctor` examine the server and the table.
 ///
 /// A trigger, a rule, a default or a constraint runs with the permissions of whoever writes to the table. Clients do
 /// not look for such code: a routine grant or migration would then stop every lock.
@@ -7,6 +7,15 @@ struct PostgreSQLInspection {
     let table: String
 
     private var oid: String { "'\(table)'::regclass" }
+
+    /// A query for whether commits wait for a synchronous standby: none is connected, or a lock's commit has waited for
+    /// seconds. An ordinary user sees no `sync_state`, and the `wait_event` only of its own sessions.
+    static let awaitsStandby = """
+        SELECT (current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') NOT IN ('local', 'off')
+        AND NOT pg_is_in_recovery() AND NOT EXISTS (SELECT FROM pg_stat_replication WHERE coalesce(sync_state, '') <> 'async')
+        OR EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE '%redlock%'
+        AND query_start < clock_timestamp() - interval '3 s'))::int
+        """
 
     /// A query for the table's owner, if that role is a stranger. A role is trusted if it can become this user or the
     /// owner of the database, or if this user has been granted that role. A superuser has all roles without a grant.

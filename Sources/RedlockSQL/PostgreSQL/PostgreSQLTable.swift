@@ -38,7 +38,9 @@ final class PostgreSQLTable: BlockingTable {
             let risk = "Such code runs with the permissions of each client, and can give a lock two holders."
             return removals.isEmpty ? [] : [.init(seen: seen, risk: risk, change: removals.joined(separator: " "))]
         }
-        return try remark("the table redlock has triggers or other code", removals: inspection.code)
+        let isStalled = try run(PostgreSQLInspection.awaitsStandby)[0] == 1
+        return try (isStalled ? [SQLServer.standbyMissing] : [])
+            + remark("the table redlock has triggers or other code", removals: inspection.code)
             + remark("another role may add code to the table redlock", removals: inspection.grants)
     }
 
