@@ -4,8 +4,9 @@ internal import RedlockIO
 /// Emulates subscriptions where the server cannot provide them: polls the keys that this client waits for, and reports
 /// each release as if the server had published it.
 final class SQLPoller {
-    /// The polling interval, in nanoseconds.
-    static let interval: Int64 = 100_000_000
+    /// The limits of the polling interval, in nanoseconds. Within them, the interval is a tenth of the time since the
+    /// last subscription or release. So polling lengthens a wait by little, and a standby polls once a second.
+    static let intervals: ClosedRange<Int64> = 100_000_000...1_000_000_000
     /// The maximum number of keys that one client polls on one node. Further subscriptions are refused, and their
     /// waiters retry on a timer.
     static let keys = 100
@@ -24,6 +25,8 @@ final class SQLPoller {
     /// The indices of the keys whose reads are in flight.
     private var unanswered = 0..<0
     private var nextRead: Int64 = 0
+    /// The time of the first poll after the last subscription or release; nil until that poll.
+    private var quietSince: Int64?
 
     /// Creates a poller with no subscriptions.
     ///
@@ -39,6 +42,7 @@ final class SQLPoller {
         if isWanted {
             keys.append(Key(name: key, isRefused: keys.count >= Self.keys))
             nextRead = 0
+            quietSince = nil
         } else if let index = keys.firstIndex(where: { $0.isWanted && $0.name == key }) {
             keys[index].isWanted = false
         }
@@ -57,7 +61,9 @@ final class SQLPoller {
         guard let deadline, deadline <= now else { return [] }
         keys.removeAll { !$0.isWanted && $0.isHeld != nil }
         unanswered = keys.indices
-        nextRead = now + Self.interval
+        let start = quietSince ?? now
+        quietSince = start
+        nextRead = now + min(max((now - start) / 10, Self.intervals.lowerBound), Self.intervals.upperBound)
         return keys.map { .holder(of: $0.name) }
     }
 
@@ -83,6 +89,7 @@ final class SQLPoller {
         }
         if wasHeld == nil { return [.subscribed] }
         guard wasHeld == true, keys[index].isHeld == false, keys[index].isWanted else { return [] }
+        quietSince = nil
         return [.message(.free, key: keys[index].name)]
     }
 }

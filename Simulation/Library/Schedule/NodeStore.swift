@@ -26,7 +26,8 @@ extension SimulationOptions {
     /// seconds, and is checked twice a second.
     static var overtimeInEtcd: Int64 { milliseconds(2_500) }
 
-    /// How long a healthy node takes for a transaction, and a client of MariaDB to notice a release; in nanoseconds.
+    /// How long a healthy node takes for a transaction, and a client of MariaDB to notice a release early in its
+    /// wait; in nanoseconds.
     static var transactionTime: Int64 { milliseconds(1) }
     static var pollingTime: Int64 { milliseconds(100) }
 

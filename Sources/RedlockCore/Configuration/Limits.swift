@@ -119,6 +119,9 @@ package enum Limits {
     /// (``PrimaryCheck``). The client checks more often if it suspects a failover.
     static let dialIntervalWithEvidence = Nanoseconds.seconds(16)
 
+    /// A key with less time left than this counts as about to expire.
+    static let imminentExpiry = Nanoseconds.milliseconds(10)
+
     /// The minimum time between two replacements of a silent SQL connection, unless a grant or a renewal has succeeded
     /// in between. A standby gets neither, and without this limit could replace only one connection in its life.
     static let replacementInterval = Nanoseconds.seconds(600)

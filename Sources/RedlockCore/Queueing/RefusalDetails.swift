@@ -8,18 +8,21 @@ struct RefusalDetails: Sendable {
     private(set) var blockers = Blockers()
     /// The number of consecutive attempts that ended in split votes, including the current attempt once it has failed.
     private var splits: UInt8 = 0
+    /// The shortest delay before the next attempt, if the key is again reported as about to expire.
+    private var expiryBackoff = Nanoseconds.zero
     /// The nodes that sent a notification while the attempt was in flight.
     private var notified = NodeSet()
     /// The nodes that blocked the last attempt. A notification from one of these nodes triggers an early retry.
     /// Refusals that arrive after the attempt has failed do not change this set.
     private var awaited = NodeSet()
 
-    /// Clears the previous attempt's details, except for the count of split votes and the permits known to be held. Not
-    /// called for an attempt that uses a plain SET.
+    /// Clears the previous attempt's details, except for the backoffs and the permits known to be held. Not called for
+    /// an attempt that uses a plain SET.
     mutating func beginAttempt() {
         var next = RefusalDetails()
         next.areExplained = true
         next.splits = splits
+        next.expiryBackoff = expiryBackoff
         next.blockers.freePermits.held = blockers.freePermits.held
         self = next
     }
@@ -103,7 +106,14 @@ extension RefusalDetails {
         let delay =
             polls || refusal.isForeign
             ? context.policy.retryDelay(random: random) : Rules.fallbackDelay(fallback, random: random)
-        return min(blockers.firstExpiry, now + delay)
+        // A SQL server reports a key as about to expire while a transaction is changing its row. That commit may hang,
+        // so back off exponentially while the report repeats.
+        guard blockers.firstExpiry < now + Limits.imminentExpiry else {
+            expiryBackoff = .zero
+            return min(blockers.firstExpiry, now + delay)
+        }
+        defer { expiryBackoff = min(max(expiryBackoff * 2, Limits.imminentExpiry), delay) }
+        return min(max(blockers.firstExpiry, now + expiryBackoff), now + delay)
     }
 
     /// Handles a node's notification that the lock may be free. Returns whether to start a new attempt.
