@@ -17,7 +17,7 @@ struct DoctorArguments: Sendable {
         [
             Option("ttl", value: .text("TIME"), help: "the TTL that has to survive a failover (30s)").orVariable(
                 "REDLOCK_TTL"),
-            .init("time-limit", value: .text("TIME"), help: "time limit for checking all nodes (10s; SQL 20s)"),
+            .init("time-limit", value: .text("TIME"), help: "time limit for checking all nodes (10s; SQL, etcd 20s)"),
             .missing("timeout", replacement: "use --time-limit"),
             .init("json", help: "print the result as a JSON object"),
         ] + ClientOptions.options

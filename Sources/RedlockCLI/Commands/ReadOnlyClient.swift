@@ -10,7 +10,8 @@ struct ReadOnlyClient {
     static let options: [Option] =
         [
             Option(
-                "node-timeout", value: .text("TIME"), help: "how long to wait for a node (3s; 10s to connect to SQL)"),
+                "node-timeout", value: .text("TIME"),
+                help: "how long to wait for a node (3s; 10s to connect to SQL, etcd)"),
             .missing("timeout", replacement: "use --node-timeout"),
         ]
         + NodeOptions.options

@@ -32,7 +32,7 @@ package final class Policy: Sendable {
     /// The time after which a silent connection is closed: 30 s by default. The timeout applies while the client is
     /// connecting or has commands in flight.
     let silenceTimeout: Nanoseconds
-    /// The extra time to allow for stores that are slow to connect, such as SQL servers: the largest
+    /// The extra time to allow for stores that are slow to connect, SQL and etcd: the largest
     /// ``Capabilities/shortestDialTimeout`` among the nodes.
     package let slowDialAllowance: Nanoseconds
 

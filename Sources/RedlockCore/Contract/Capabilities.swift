@@ -20,8 +20,8 @@ package struct Capabilities: Hashable, Sendable {
     package var keepsAbandonedSessions = false
     /// The number of round trips that one command may need. The node timeout is multiplied by this number.
     package var roundTrips: Int64 = 1
-    /// The minimum time after which a connection attempt counts as failed, even with a shorter connect timeout. SQL
-    /// servers need this minimum, because connecting takes a DNS lookup and about ten round trips.
+    /// The minimum time after which a connection attempt counts as failed, even with a shorter connect timeout. A SQL
+    /// server needs about ten round trips, and etcd needs 0.1 s of processor time for each client's password.
     package var shortestDialTimeout = Nanoseconds.zero
 
     package static let redis = Capabilities(store: "Redis", hasAllModes: true, hasChannels: true)
@@ -39,7 +39,7 @@ package struct Capabilities: Hashable, Sendable {
     /// twice a second. One of the `roundTrips` creates an etcd lease.
     package static let etcd = Capabilities(
         store: "etcd", shortestTTL: .seconds(5), hasWallClock: false, isPipelined: false, canBeDeposed: false,
-        roundTrips: 4)
+        roundTrips: 4, shortestDialTimeout: .seconds(10))
 
     /// Returns the reason why the store can never grant a lock with this mode and TTL; nil if the store supports the
     /// lock.

@@ -16,15 +16,15 @@ struct SlowDialTests {
         script.advance(by: ReconnectBackoff.firstDelay)
     }
 
-    @Test("The first dial of a process gets 10 s on SQL, and the connect timeout on Redis and etcd, also in one list")
+    @Test("The first dial of a process gets 10 s on SQL and etcd, and the connect timeout on Redis, also in one list")
     func firstDial() {
         play(on: [.redis, .etcd, .postgreSQL, .mariaDB]) { script in
             script.advance(by: .seconds(2))
-            #expect((0..<4).map(script.dials) == [2, 2, 1, 1])
+            #expect((0..<4).map(script.dials) == [2, 1, 1, 1])
             script.advance(by: .milliseconds(7_999))
-            #expect((2..<4).map(script.dials) == [1, 1])
+            #expect((1..<4).map(script.dials) == [1, 1, 1])
             script.advance(by: .milliseconds(1))
-            #expect((2..<4).map(script.dials) == [2, 2])
+            #expect((1..<4).map(script.dials) == [2, 2, 2])
         }
     }
 
@@ -36,6 +36,17 @@ struct SlowDialTests {
             #expect(script.openDials(0).map(\.number) == [2])
             script.advance(by: .seconds(7))
             #expect(script.openDials(0).map(\.number) == [2, 4, 5, 6])
+        }
+    }
+
+    @Test("After a restart of etcd, a slow sign-in gets 10 s before another begins")
+    func etcdRedial() {
+        play(on: [.etcd]) { script in
+            disconnectAndRedial(script)
+            script.advance(by: .milliseconds(9_900))
+            #expect(script.openDials(0).map(\.number) == [2])
+            script.advance(by: .milliseconds(200))
+            #expect(script.openDials(0).map(\.number) == [2, 3])
         }
     }
 
