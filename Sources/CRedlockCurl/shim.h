@@ -15,7 +15,9 @@
 #include <curl/curl.h>
 #include "../CRedlockLinux/loader.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 // Before 7.88, a write to a TLS connection can kill the process with SIGPIPE.
 #if LIBCURL_VERSION_NUM < 0x075800
@@ -39,6 +41,19 @@ static inline curl_socket_t redlock_curl_open_socket(void *context, curlsocktype
 // Opens the request's sockets with close-on-exec, so that child processes do not inherit the connection.
 static inline void redlock_curl_close_on_exec(redlock_libcurl library, CURL *request) {
     library.curl_easy_setopt(request, CURLOPT_OPENSOCKETFUNCTION, redlock_curl_open_socket);
+}
+
+// Creates a multi handle, and sets close-on-exec on the two non-blocking descriptors with which libcurl wakes itself up.
+// libcurl does not reveal their numbers, but they are the lowest free ones.
+static inline CURLM *redlock_curl_multi_init(redlock_libcurl library) {
+    int lowest[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, lowest) < 0) return library.curl_multi_init();
+    for (int end = 0; end < 2; end++) close(lowest[end]);
+    CURLM *multi = library.curl_multi_init();
+    for (int end = 0; end < 2; end++) {
+        if (fcntl(lowest[end], F_GETFL) & O_NONBLOCK) fcntl(lowest[end], F_SETFD, FD_CLOEXEC);
+    }
+    return multi;
 }
 
 typedef size_t (*redlock_curl_write)(char *bytes, size_t size, size_t count, void *context);

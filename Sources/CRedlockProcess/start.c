@@ -63,6 +63,7 @@ static int become(const struct cprocess_start *how, pid_t parent) {
         // flag instead.
         if (source < 0 || (source == number ? fcntl(number, F_SETFD, 0) : dup2(source, number)) < 0) return errno;
     }
+    for (const int *number = how->withheld; *number >= 0; number++) (void)fcntl(*number, F_SETFD, FD_CLOEXEC);
     struct sigaction action = {.sa_handler = SIG_DFL};
     for (int number = 1; number < NSIG; number++) {
         if (sigismember(&how->defaults, number) == 1) {

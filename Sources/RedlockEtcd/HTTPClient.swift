@@ -61,7 +61,7 @@ internal import RedlockCore
 
     init(loop: EventLoop) {
         self.loop = loop
-        unsafe multi = Self.isReady ? libcurl.curl_multi_init() : nil
+        unsafe multi = Self.isReady ? redlock_curl_multi_init(libcurl) : nil
         guard let multi = unsafe multi else { return }
         unsafe redlock_curl_set_handlers(
             libcurl, multi,

@@ -36,6 +36,8 @@ package final class ChildProcess: Sendable {
         package var input = Stream.null
         package var output = Stream.null
         package var errors = Stream.null
+        /// The descriptors that the child does not inherit, even if they lack close-on-exec.
+        package var withheld: [Int32] = []
         package var family = Family.ownSession
         /// Additional environment variables, as `NAME=value`. They override inherited variables with the same name.
         package var environment: [[UInt8]] = []
@@ -71,13 +73,15 @@ package final class ChildProcess: Sendable {
         var none = sigset_t()
         unsafe sigemptyset(&none)
         let streams = (conditions.input.number, conditions.output.number, conditions.errors.number)
-        var how = unsafe cprocess_start(
-            arguments: words.pointers, environment: variables.pointers, descriptors: streams,
-            own_session: conditions.family == .ownSession ? 1 : 0, mask: conditions.signals?.blocked ?? none,
-            ignored: conditions.signals?.ignored ?? none, defaults: conditions.signals?.defaults ?? none,
-            death_signal: conditions.deathSignal ?? 0)
         var id: pid_t = 0
-        let status = unsafe cprocess_start(&how, &id)
+        let status = unsafe (conditions.withheld + [-1]).withUnsafeBufferPointer { withheld in
+            var how = unsafe cprocess_start(
+                arguments: words.pointers, environment: variables.pointers, descriptors: streams,
+                withheld: withheld.baseAddress, own_session: conditions.family == .ownSession ? 1 : 0,
+                mask: conditions.signals?.blocked ?? none, ignored: conditions.signals?.ignored ?? none,
+                defaults: conditions.signals?.defaults ?? none, death_signal: conditions.deathSignal ?? 0)
+            return unsafe cprocess_start(&how, &id)
+        }
         guard status == 0 else { throw SpawnError(program: arguments[0], number: status) }
         self.id = id
     }

@@ -28,6 +28,7 @@ struct cprocess_start {
     char *const *arguments;    // NULL-terminated; the first is the program, looked up in PATH as in a shell
     char *const *environment;  // NULL-terminated
     int descriptors[3];        // for standard input, output and error
+    const int *withheld;       // descriptors that the child does not inherit, whether open or not; ends with -1
     int own_session;           // 1: start a new Unix session; 0: start a new process group in the current session
     sigset_t mask;             // signals that are initially blocked in the child
     sigset_t ignored;          // signals that are initially ignored in the child

@@ -86,7 +86,10 @@ final class ChildRunner {
         conditions.withoutVariables = [Self.fencingVariable]
         conditions.signals = RedlockCommand.start.inherited
         conditions.deathSignal = SIGKILL
-        let descendants = try Descendants { try ChildProcess(options.command, conditions: conditions) }
+        let descendants = try Descendants { pipe in
+            conditions.withheld = options.descriptors.others.filter { $0 != pipe }
+            return try ChildProcess(options.command, conditions: conditions)
+        }
         let jobControl = JobControl(
             descendants, terminal: terminal,
             isOutOfTime: { [options] in

@@ -55,8 +55,9 @@ final class Descendants {
 
     let command: ChildProcess
 
-    init(starting start: () throws -> ChildProcess) throws {
-        command = try start()
+    /// Starts the child process. `start` gets the pipe's descriptor, which the child must inherit.
+    init(starting start: (Int32?) throws -> ChildProcess) throws {
+        command = try start(pipe?.writeEnd)
         pipe?.closeWriteEnd()
     }
 

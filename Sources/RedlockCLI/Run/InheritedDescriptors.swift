@@ -22,6 +22,10 @@ struct InheritedDescriptors: Sendable {
         inputs = numbers.filter { ($0 == STDIN_FILENO || Self.isReadOnly($0)) && Self.mayCarryData($0) }
     }
 
+    /// The numbers under which this process or a client library may have opened a descriptor since. The system assigns
+    /// the lowest free number, so they are all small.
+    var others: [Int32] { Array(Set(0..<Self.searchLimit).subtracting(numbers)) }
+
     /// Whether the child process may have consumed input that cannot be read again. If so, `--forever` does not restart
     /// the child.
     ///

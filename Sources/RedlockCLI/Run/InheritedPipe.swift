@@ -13,7 +13,7 @@ final class InheritedPipe {
     static let mode = S_IFIFO
 
     private let readEnd: Int32
-    private var writeEnd: Int32?
+    private(set) var writeEnd: Int32?
 
     /// Creates the pipe. Returns nil if this process has run out of file descriptors.
     init?() {

@@ -71,6 +71,8 @@ internal import RedlockPlatform
             var awaited = unsafe libmariadb.mysql_real_connect_start(
                 &result, pointer, text(0), text(1), text(2), text(3), UInt32(port), nil, UInt(CLIENT_MULTI_STATEMENTS))
             while awaited != 0 {
+                // libmariadb opens a socket for each address that it tries, without close-on-exec.
+                _ = fcntl(unsafe libmariadb.mysql_get_socket(pointer), F_SETFD, FD_CLOEXEC)
                 var event = wait(for: awaited)
                 if event & MYSQL_WAIT_WRITE != 0 {
                     let peer = SocketAddress(peerOf: unsafe libmariadb.mysql_get_socket(pointer))
