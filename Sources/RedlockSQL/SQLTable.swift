@@ -1,5 +1,6 @@
 package import RedlockCore
 package import RedlockIO
+internal import RedlockPlatform
 
 /// The table that holds the locks of a SQL node. An operator creates the table once, with `redlock init` or by hand.
 package enum SQLTable {
@@ -70,12 +71,29 @@ package enum SQLTable {
     /// Connects to the server, blocking for at most ``timeoutSeconds``.
     static func open(_ address: NodeAddress) throws(Failure) -> any BlockingTable {
         #if PostgreSQL
-        if address.store == .postgreSQL { return try PostgreSQLTable(at: address) }
+        if address.store == .postgreSQL {
+            return try withTimeout { () throws(Failure) in try PostgreSQLTable(at: address) }
+        }
         #endif
         #if MySQL
-        if address.store == .mariaDB { return try MySQLTable(at: address) }
+        if address.store == .mariaDB { return try withTimeout { () throws(Failure) in try MySQLTable(at: address) } }
         #endif
         throw Failure("\(address.store.name) needs no table")
+    }
+
+    /// Runs a blocking call of a client library on its own thread, and abandons the call after ``timeoutSeconds``. The
+    /// libraries' own timeouts start again with each byte that arrives.
+    static func withTimeout<Value>(_ call: @escaping () throws(Failure) -> Value) throws(Failure) -> Value {
+        let outcome = Monitor<Result<Value, Failure>?>(nil)
+        do {
+            try startThread { [call = UncheckedSendable(call)] in
+                let result = Result(catching: call.content)
+                outcome.update { $0 = result }
+            }
+        } catch {
+            throw Failure(error.description)
+        }
+        return try (outcome.wait(atMost: Int64(timeoutSeconds) * 1_000_000_000) { $0 } ?? .failure(.silence)).get()
     }
 
     /// The time that a blocking call waits for the server.

@@ -2,6 +2,7 @@
 internal import CRedlockMariaDB
 internal import RedlockCore
 internal import RedlockIO
+internal import RedlockPlatform
 
 /// A connection that uses the non-blocking API of MariaDB's client library. Each transaction is sent as one
 /// multi-statement query, so it costs one round trip.
@@ -100,11 +101,12 @@ extension MySQLConnection {
     private func prepare(_ handle: MySQLHandle) {
         phase = .preparing
         self.handle = handle
+        let descriptor = unsafe libmariadb.mysql_get_socket(handle.pointer)
+        // libmariadb leaves its socket in blocking mode. With TLS, even its non-blocking calls would then wait for a
+        // silent server, and stop the event loop.
+        _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
         do throws(EventLoop.SystemError) {
-            socket = try ForeignSocket(unsafe libmariadb.mysql_get_socket(handle.pointer), interest: .read, loop: loop)
-            {
-                [self] in handleReadiness()
-            }
+            socket = try ForeignSocket(descriptor, interest: .read, loop: loop) { [self] in handleReadiness() }
         } catch {
             return end(error.description, kind: .unreachable)
         }

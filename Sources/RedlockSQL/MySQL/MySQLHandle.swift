@@ -30,10 +30,7 @@ internal import RedlockPlatform
     /// Connects to the server synchronously.
     ///
     /// - Parameter name: The connection name that the server shows.
-    /// - Parameter blocks: Whether later queries will be synchronous too. If so, the connection gets a read timeout.
-    static func connect(
-        to address: NodeAddress, name: String, order: AddressOrder = AddressOrder(), blocks: Bool = false
-    )
+    static func connect(to address: NodeAddress, name: String, order: AddressOrder = AddressOrder())
         throws(DialFailure) -> MySQLHandle
     {
         if let failure = libmariadbLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
@@ -41,7 +38,7 @@ internal import RedlockPlatform
             throw DialFailure("out of memory")
         }
         let handle = unsafe MySQLHandle(pointer)
-        handle.setOptions(for: address, name: name, blocks: blocks)
+        handle.setOptions(for: address, name: name)
         guard handle.open(host: host, port: port, as: address, order: order) else {
             guard !handle.lacksTLS else { throw noTLS }
             // libmariadb reports only that it could not connect, so check separately whether the port refuses
@@ -52,11 +49,7 @@ internal import RedlockPlatform
             throw isRefused ? DialFailure("Connection refused", kind: .refused) : handle.message.outage
         }
         guard unsafe address.tls == nil || libmariadb.mysql_get_ssl_cipher(pointer) != nil else { throw noTLS }
-        let socket = unsafe libmariadb.mysql_get_socket(pointer)
-        detectDeadPeer(of: socket)
-        // libmariadb leaves its socket in blocking mode. With TLS, even its non-blocking calls would then wait for a
-        // silent server, and stop the event loop.
-        if !blocks { _ = fcntl(socket, F_SETFL, O_NONBLOCK) }
+        detectDeadPeer(of: unsafe libmariadb.mysql_get_socket(pointer))
         return handle
     }
 
@@ -136,7 +129,7 @@ internal import RedlockPlatform
         return hasTimedOut ? MYSQL_WAIT_TIMEOUT : awaited & ~MYSQL_WAIT_TIMEOUT
     }
 
-    private func setOptions(for address: NodeAddress, name: String, blocks: Bool) {
+    private func setOptions(for address: NodeAddress, name: String) {
         func set<Value>(_ option: mysql_option, _ value: Value) {
             unsafe withUnsafePointer(to: value) { _ = unsafe libmariadb.mysql_options(pointer, option, $0) }
         }
@@ -146,8 +139,6 @@ internal import RedlockPlatform
         // Force TCP, because libmariadb would use a Unix socket for the host name `localhost`.
         set(MYSQL_OPT_PROTOCOL, MYSQL_PROTOCOL_TCP.rawValue)
         set(MYSQL_OPT_CONNECT_TIMEOUT, UInt32(SQLTable.timeoutSeconds))
-        // Only blocking connections need a read timeout. Connections on the event loop have their own deadlines.
-        if blocks { set(MYSQL_OPT_READ_TIMEOUT, UInt32(SQLTable.timeoutSeconds)) }
         set(MYSQL_OPT_LOCAL_INFILE, 0 as UInt32)
         // Set both TLS options explicitly, because their defaults differ between library versions. Despite its name,
         // `MYSQL_OPT_SSL_ENFORCE` only enables TLS: the library still accepts a server without TLS.

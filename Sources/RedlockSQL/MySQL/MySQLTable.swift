@@ -8,7 +8,7 @@ struct MySQLTable: BlockingTable {
 
     init(at address: NodeAddress) throws(SQLTable.Failure) {
         do throws(DialFailure) {
-            handle = try MySQLHandle.connect(to: address, name: "redlock", blocks: true)
+            handle = try MySQLHandle.connect(to: address, name: "redlock")
         } catch {
             throw SQLTable.Failure(error.reason)
         }
@@ -19,7 +19,7 @@ struct MySQLTable: BlockingTable {
     var clock: String { MySQLStatements.clock }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome {
-        guard (try? run("SELECT 1 FROM redlock LIMIT 0")) == nil else { return .found }
+        guard try run("SHOW TABLES LIKE 'redlock'").row.isEmpty else { return .found }
         for statement in MySQLStatements.table.split(separator: ";\n") { try run(String(statement)) }
         return .made
     }
@@ -56,12 +56,14 @@ struct MySQLTable: BlockingTable {
 
     @discardableResult
     func run(_ statement: String) throws(SQLTable.Failure) -> SQLResult {
-        guard unsafe libmariadb.mysql_query(handle.pointer, statement) == 0 else {
-            throw SQLTable.Failure("\(handle.message)")
+        try SQLTable.withTimeout { [handle] () throws(SQLTable.Failure) in
+            guard unsafe libmariadb.mysql_query(handle.pointer, statement) == 0 else {
+                throw SQLTable.Failure("\(handle.message)")
+            }
+            guard let rows = unsafe libmariadb.mysql_store_result(handle.pointer) else { return SQLResult() }
+            defer { unsafe libmariadb.mysql_free_result(rows) }
+            return unsafe SQLResult(rows)
         }
-        guard let rows = unsafe libmariadb.mysql_store_result(handle.pointer) else { return SQLResult() }
-        defer { unsafe libmariadb.mysql_free_result(rows) }
-        return unsafe SQLResult(rows)
     }
 }
 #endif

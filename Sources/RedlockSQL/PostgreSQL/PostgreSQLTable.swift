@@ -66,7 +66,7 @@ final class PostgreSQLTable: BlockingTable {
 
     @discardableResult
     func run(_ text: String) throws(SQLTable.Failure) -> SQLResult {
-        try handle.transaction(text)
+        try SQLTable.withTimeout { [handle] () throws(SQLTable.Failure) in try handle.transaction(text) }
     }
 }
 #endif
