@@ -140,6 +140,11 @@ internal import RedlockPlatform
         set(MYSQL_OPT_PROTOCOL, MYSQL_PROTOCOL_TCP.rawValue)
         set(MYSQL_OPT_CONNECT_TIMEOUT, UInt32(SQLTable.timeoutSeconds))
         set(MYSQL_OPT_LOCAL_INFILE, 0 as UInt32)
+        // The server chooses the authentication plugin. Allow none that prompts the user, and allow the one that sends
+        // the password as it is only with TLS. Cloud services use that one for their tokens.
+        let plugins = "mysql_native_password,caching_sha2_password,sha256_password,client_ed25519,parsec"
+        _ = unsafe libmariadb.mysql_options(
+            pointer, MARIADB_OPT_RESTRICTED_AUTH, address.tls == nil ? plugins : plugins + ",mysql_clear_password")
         // Set both TLS options explicitly, because their defaults differ between library versions. Despite its name,
         // `MYSQL_OPT_SSL_ENFORCE` only enables TLS: the library still accepts a server without TLS.
         set(MYSQL_OPT_SSL_ENFORCE, (address.tls != nil || address.prefersTLS ? 1 : 0) as Int8)
