@@ -17,13 +17,13 @@ needs = NEEDS=$(traits) .ci/needs
 
 # Builds the program that the target names. It contains the Swift runtime, and hiredis, whose shared library has another name in each
 # release of Debian. The linker takes hiredis' archive because it first searches a folder that has nothing else. glibc stays shared,
-# because the libraries of the traits are loaded at run time.
+# because the libraries of the traits are loaded at run time. Without a RUNPATH, the program loads no library from its own folder.
 archives = .build-traits/archives
 hiredis = $(or $(wildcard /usr/local/lib/libhiredis.a),"$$(clang -print-file-name=libhiredis.a)")
 define build_program
 @$(needs)
 @mkdir -p $(archives) && cp $(hiredis) $(archives)
-swift build -c release --static-swift-stdlib -Xlinker -L$(archives) --product $@ $(trait_flags)
+swift build -c release --static-swift-stdlib --disable-local-rpath -Xlinker -L$(archives) --product $@ $(trait_flags)
 endef
 
 # `make test-all` also tests a build with every package trait. It has a folder of its own, because a build with other traits
