@@ -17,7 +17,9 @@ struct SQLServer {
         + "standby, or a backup may not exclude the table redlock"
     static let standbyMissing = ServerInfo.Remark(
         seen: "commits are waiting for a synchronous standby", risk: "No lock can be acquired or renewed.",
-        change: "Bring the standby back, or turn synchronous replication off. See docs/stores.md.", costsVote: true)
+        change:
+            "Bring the standby back, or turn synchronous replication off. See docs/stores.md#synchronous-replication.",
+        costsVote: true)
 
     var address: NodeAddress
     #if PostgreSQL

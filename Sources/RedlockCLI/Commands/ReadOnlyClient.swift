@@ -11,7 +11,7 @@ struct ReadOnlyClient {
         [
             Option(
                 "node-timeout", value: .text("TIME"),
-                help: "how long to wait for a node (3s; 10s to connect to SQL, etcd)"),
+                help: "wait for a node (3s; 10s to connect to SQL or etcd)"),
             .missing("timeout", replacement: "use --node-timeout"),
         ]
         + NodeOptions.options

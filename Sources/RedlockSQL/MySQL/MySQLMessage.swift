@@ -21,6 +21,10 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// This error, converted to the ``DialFailure`` that is reported for a failed or lost connection.
     var outage: DialFailure {
+        // Replace the text of 5010 (CR_PLUGIN_NOT_ALLOWED), because libmariadb fills in the wrong bytes for the name.
+        let plugin =
+            "the server asks for an unsupported authentication plugin; mysql_clear_password needs TLS (?ssl=true)"
+        if code == 5_010 { return DialFailure(plugin, kind: .denied) }
         // Check the text too, because 2026 (CR_SSL_CONNECTION_ERROR) is also reported if the connection breaks during
         // the TLS handshake.
         let isTLSMismatch = code == 2_026 && ["certificate", "does not support"].contains(where: text.contains)

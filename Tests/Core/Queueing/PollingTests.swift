@@ -101,6 +101,27 @@ struct PollingTests {
         }
     }
 
+    @Test("A key that stays about to expire, as under a commit that hangs, is asked for less and less often")
+    func hangingCommit() {
+        play(nodes: 1, stores: [.postgreSQL]) { script in
+            /// Refuses the next attempt, and returns the delay until the one after it, in milliseconds.
+            func delay(afterReporting remaining: Int64) -> Int64 {
+                let start = script.now
+                while !script.unanswered(0).isEmpty {
+                    script.refuseAll { _ in .refused(milliseconds: remaining, owner: OwnerID(number: 7)) }
+                }
+                while script.unanswered(0).isEmpty { script.advance(to: script.nextDeadline) }
+                return (script.now - start).millisecondsRoundedUp
+            }
+            beginWaiting(script)
+            _ = delay(afterReporting: 60_000)
+            let delays = (1...30).map { _ in delay(afterReporting: 5) }
+            #expect(delays.prefix(5) == [7, 10, 20, 40, 80])
+            #expect(delays.suffix(10).allSatisfy { (1_000...1_500).contains($0) })
+            #expect([20, 5].map(delay) == [22, 7], "a key with time left ends the backoff")
+        }
+    }
+
     @Test("A node that denies subscriptions is reported once, and asked again every 30 s on the same connection")
     func askedAgain() {
         play(nodes: 1) { script in

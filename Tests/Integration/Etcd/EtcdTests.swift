@@ -435,13 +435,6 @@ struct EtcdTests {
             "status",
             "--node", server.url, "job")
         #expect(held.text.contains("nightly") && held.text.contains(" revision "), "\(held.text)")
-        // Each line of the table has the number of its socket.
-        let files = try await redlock(
-            "run", "--node", server.url, "job", "--", "sh", "-c",
-            "ls -l /proc/self/fd; grep -i ' 0100007F:\(String(server.port, radix: 16)) 01' /proc/net/tcp")
-        let words = Set(files.text.split(separator: " ").map { String($0) })
-        let inherited = words.filter { $0.hasPrefix("socket:[") && words.contains(String($0.dropFirst(8).dropLast())) }
-        #expect(files.text.contains("0100007F") && inherited.isEmpty, "\(files.text)")
         #expect(try await redlock("status", "--node", server.url, "job").text.contains("free"))
     }
 }

@@ -1,4 +1,5 @@
 #if PostgreSQL || MySQL
+import RedlockJSON
 import RedlockServers
 import Redlock
 import RedlockTestSupport
@@ -55,99 +56,50 @@ struct HostileUserTests {
         #expect(try !Self.isStolen(on: server))
     }
 
-    @Test("init as an administrator is refused if a less privileged role owns the schema `public`")
-    func ownerOfSchema() async throws {
-        let server = try await Self.sharedServer()
-        try server.administrate("ALTER SCHEMA public OWNER TO poor")
-        #expect(try await Self.initialize(server.url(user: SQLUser.admin.login)).contains("could run code"))
-    }
-
-    @Test("An untrusted role's lock table is refused by init, by new clients and by connected clients")
-    func sameName() async throws {
-        let server = try await Self.sharedServer()
-        let connected = try Redlock.forTest([server.url])
-        #expect(await connected.answer() == "granted")
-        try server.administrate("DROP TABLE redlock; \(Self.trap(in: "public"))")
-        #expect(await connected.answer() != "granted")
-        #expect(try await Redlock.firstAnswer(of: server.url).contains("could run code"))
-        #expect(try await Self.initialize(server.url(user: SQLUser.admin.login)).contains("could run code"))
-        #expect(try !Self.isStolen(on: server))
-        await connected.shutdown()
-    }
-
     @Test(
-        "A privileged role never runs the database owner's triggers, and init works as that owner",
-        arguments: ["SUPERUSER", "CREATEROLE IN ROLE poor", "IN ROLE poor, pg_read_server_files"])
-    func ownerOfDatabase(privileges: String) async throws {
+        "init refuses a table that a stranger has created before it, and runs none of its code",
+        arguments: [SQLUser.admin.login, SQLUser.client.login], ["public", "poor"])
+    func sameName(user: String, schema: String) async throws {
         let server = try await Self.sharedServer()
-        try server.administrate(
-            "CREATE ROLE boss LOGIN PASSWORD 'secret' \(privileges); ALTER TABLE secret OWNER TO boss")
-        try server.administrate("ALTER DATABASE locks OWNER TO poor; DROP TABLE redlock; \(Self.trap(in: "public"))")
-        let boss = server.url(user: "boss:secret")
-        #expect(try await Self.initialize(boss).contains("as the owner of the database"))
-        #expect(try await Redlock.firstAnswer(of: boss).contains("could run code"))
+        try server.administrate("DROP TABLE redlock; \(Self.trap(in: schema))")
+        let url = server.url(user: user) + "?schema=\(schema)"
+        #expect(try await Self.initialize(url).contains("belongs to the role poor"))
         #expect(try !Self.isStolen(on: server))
-        try server.administrate("DROP TABLE redlock; ALTER ROLE boss SET role = poor")
-        #expect(try await Self.initialize(boss).contains("could run code"))
-        #expect(try await Self.initialize(server.url(user: SQLUser.poor.login)).contains("was created"))
-        try server.administrate("GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO client")
-        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+
+        try server.administrate("CREATE SCHEMA \"Own\" AUTHORIZATION client")
+        #expect(try await Self.initialize(server.url(user: user) + "?schema=Own").contains("was created"))
     }
 
-    @Test("A client with an admin role refuses the table if another role can add or has added a trigger")
-    func triggerPermission() async throws {
-        let server = try await Self.sharedServer()
-        let trigger = """
-            SET ROLE poor; CREATE FUNCTION poor.code() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
-            CREATE TRIGGER code BEFORE UPDATE ON public.redlock EXECUTE FUNCTION poor.code(); RESET ROLE
-            """
-        for (change, answer) in [
-            ("GRANT ALL ON redlock TO PUBLIC", "could run code"),
-            ("\(trigger); REVOKE ALL ON redlock FROM PUBLIC", "could run code"),
-            ("DROP TRIGGER code ON redlock", "granted"),
-        ] {
-            try server.administrate(change)
-            #expect(
-                try await Redlock.firstAnswer(of: server.url(user: SQLUser.admin.login)).contains(answer), "\(change)")
-        }
-    }
-
-    @Test("A role with CREATEDB and pg_monitor uses the database owner's table, unless it can run code")
-    func codeOfAnyKind() async throws {
+    @Test("The doctor names the statement that removes each kind of code, and each grant that allows adding some")
+    func doctor() async throws {
         let server = try await Self.sharedServer()
         try server.administrate(
             """
-            ALTER DATABASE locks OWNER TO poor; ALTER TABLE redlock OWNER TO poor; ALTER ROLE client CREATEDB; GRANT pg_monitor TO client;
-            CREATE FUNCTION code() RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 0'; CREATE DOMAIN checked int CHECK (code() = 0)
+            CREATE FUNCTION code() RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 0'; CREATE DOMAIN checked int CHECK (code() = 0);
+            CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'; GRANT ALL ON redlock TO client
             """)
-        for (change, undo) in [
-            ("ALTER TABLE redlock ADD extra int DEFAULT code()", "ALTER TABLE redlock DROP extra"),
-            ("ALTER TABLE redlock ADD extra int CHECK (extra = code())", "ALTER TABLE redlock DROP extra"),
-            ("ALTER TABLE redlock ADD extra checked", "ALTER TABLE redlock DROP extra"),
-            ("CREATE INDEX extra ON redlock ((fencing_token + code()))", "DROP INDEX extra"),
-            ("CREATE RULE extra AS ON DELETE TO redlock DO SELECT code()", "DROP RULE extra ON redlock"),
+        func advice() async throws -> [String] {
+            let report = try await CLI.run(["doctor", "--json", "--node", server.url])
+            guard case .array(let findings)? = try JSON(parsing: report.lines.joined())["findings"] else { return [""] }
+            return findings.compactMap {
+                if case .string(let change)? = $0["change"], change.hasSuffix(";") { change } else { nil }
+            }
+        }
+        #expect(try await advice() == [])
+        for change in [
+            "GRANT ALL ON ALL TABLES IN SCHEMA public TO poor", "GRANT TRIGGER ON redlock TO PUBLIC",
+            "CREATE TRIGGER \"An audit\" BEFORE UPDATE ON redlock FOR EACH ROW EXECUTE FUNCTION audit()",
+            "CREATE RULE extra AS ON DELETE TO redlock DO INSTEAD DELETE FROM secret",
+            "ALTER TABLE redlock ADD CHECK (fencing_token >= code())",
+            "ALTER TABLE redlock ADD extra int DEFAULT code()",
+            "ALTER TABLE redlock ADD extra checked", "CREATE INDEX ON redlock ((fencing_token + code()))",
+            "CREATE TABLE child (resource bytea REFERENCES redlock)",
         ] {
             try server.administrate(change)
-            #expect(try await Redlock.firstAnswer(of: server.url).contains("could run code"), "\(change)")
-            try server.administrate(undo)
+            #expect(try await Redlock.firstAnswer(of: server.url) == "granted", "\(change)")
+            try server.administrate(try #require(try await advice().first, "\(change)"))
+            #expect(try await advice() == [], "\(change)")
         }
-        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
-    }
-
-    @Test("The URL may name a schema unless an untrusted role owns it, and the error's suggested fix works")
-    func namedSchema() async throws {
-        let server = try await Self.sharedServer()
-        #expect(
-            try await Self.initialize(server.url(user: SQLUser.admin.login) + "?schema=poor").contains("could run code")
-        )
-        try server.administrate("CREATE SCHEMA \"Own\" AUTHORIZATION client")
-        let url = server.url + "?schema=Own"
-        #expect(try await Self.initialize(url).contains("was created"))
-        try server.administrate("ALTER TABLE \"Own\".redlock OWNER TO poor")
-        #expect(try await Redlock.firstAnswer(of: url).contains("ALTER TABLE redlock OWNER TO"))
-        try server.administrate("ALTER TABLE \"Own\".redlock OWNER TO admin; GRANT ALL ON \"Own\".redlock TO client")
-        server.occupy("resource", for: .seconds(600))
-        #expect(try await Redlock.firstAnswer(of: url) == "granted")
     }
 
     @Test("An untrusted role's function that shadows a PostgreSQL built-in is never called")

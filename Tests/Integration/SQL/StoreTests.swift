@@ -299,7 +299,7 @@ struct SQLNodeTests {
         let own = "'resource', 'other'"
         let calls: [PostgreSQLStatements.Name: String] = [
             .take: "(\(own), 1000, '')", .extend: "(\(own), 1000)", .shorten: "(\(own), 1000)", .raise: "(\(own), 7)",
-            .state: "('resource')", .free: "(\(own), '', 0)", .holder: "('resource')", .number: "('resource')",
+            .state: "('resource')", .free: "(\(own), '', 0)", .holder: "('resource')", .counter: "('resource')",
             .serverInfo: "",
         ]
         let refused = [(PostgreSQLStatements.Name.free, "('resource', 'mine', '', 0)")]

@@ -37,6 +37,10 @@ final class HostileServer: Sendable {
         case redirects(to: String)
         /// Answers PING, and closes at INFO.
         case closesAtInfo
+        /// Sends these bytes first, and then one zero byte every second.
+        case trickles(after: [UInt8])
+        /// Sends the first message at once, and each further one in reply to a message of the client. Then closes.
+        case converses([[UInt8]])
 
         var testDescription: String {
             switch self {
@@ -54,6 +58,8 @@ final class HostileServer: Sendable {
             case .speaksTLS: "speaks TLS"
             case .redirects(let word): "answers \(word)"
             case .closesAtInfo: "closes at INFO"
+            case .trickles: "trickles"
+            case .converses: "converses"
             }
         }
     }
@@ -154,12 +160,22 @@ final class HostileServer: Sendable {
         }
         var isIdentified = false
         var buffer = [UInt8](repeating: 0, count: 4_096)
+        func write(_ bytes: [UInt8]) -> Bool {
+            unsafe RedlockPlatform.send(connection, bytes, bytes.count, Int32(MSG_NOSIGNAL)) > 0
+        }
+        if case .trickles(let start) = behaviour, write(start) {
+            repeat { sleep(1) } while write([0])
+        }
+        if case .converses(let messages) = behaviour {
+            _ = messages.allSatisfy { unsafe write($0) && recv(connection, &buffer, buffer.count, 0) > 0 }
+            return
+        }
         while true {
             let count = unsafe recv(connection, &buffer, buffer.count, 0)
             guard count > 0 else { return }
             let text = String(decoding: buffer.prefix(count), as: UTF8.self)
             switch behaviour {
-            case .closesAtOnce, .closesAfterCommand, .turnsAway:
+            case .closesAtOnce, .closesAfterCommand, .turnsAway, .trickles, .converses:
                 return
             case .speaksTLS:
                 if buffer[0] == 22 { _ = send("\u{15}\u{3}\u{3}\0\u{2}\u{2}\u{28}", to: connection) }

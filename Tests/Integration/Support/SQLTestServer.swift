@@ -37,7 +37,8 @@ extension SQLTestServer {
     func deleteAll() { _ = try? administrate("DELETE FROM redlock WHERE resource <> ''") }
 
     func fencingCounter(of key: String) -> Int64? {
-        (try? administrate("SELECT fencing_token FROM redlock WHERE fencing_token > 0 AND resource = \(Self.literal(key))"))
+        (try? administrate(
+            "SELECT fencing_token FROM redlock WHERE fencing_token > 0 AND resource = \(Self.literal(key))"))
             .flatMap { Int64($0) }
     }
 

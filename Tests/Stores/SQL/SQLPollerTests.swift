@@ -47,6 +47,20 @@ struct SQLPollerTests {
         #expect(pushes.take() == [.message(.free, key: Self.key("a"))], "once")
     }
 
+    @Test("Polls slow down to one a second, and speed up after a release or a subscription", arguments: [false, true])
+    func slowsDown(isReleased: Bool) {
+        let (poller, _) = Self.make()
+        /// Polls at this time, and returns the time until the next poll, both in milliseconds.
+        func interval(at time: Int64, _ answer: Answer = Self.held) -> Int64? {
+            poller.handle(.answers(poller.questions(at: time * 1_000_000).map { _ in answer }))
+            return poller.deadline.map { $0 / 1_000_000 - time }
+        }
+        poller.subscribe(true, to: Self.key("a"))
+        #expect([7_000, 8_000, 12_000, 17_000, 60_000].map { interval(at: $0) } == [100, 100, 500, 1_000, 1_000])
+        if isReleased { _ = interval(at: 61_000, .key(KeyReport())) } else { poller.subscribe(true, to: Self.key("b")) }
+        #expect(interval(at: 62_000) == 100)
+    }
+
     @Test("After an attempt, a free key causes a notification even if no poll saw it held")
     func betweenReads() {
         let (poller, pushes) = Self.make()
