@@ -16,6 +16,8 @@ final class SQLPoller {
         let isRefused: Bool
         /// Whether the key was held at the last poll; nil until the first poll, which also confirms the subscription.
         var isHeld: Bool?
+        /// Whether this client has tried to acquire the key since the last poll.
+        var wasAttempted = false
         var isWanted = true
     }
 
@@ -51,9 +53,7 @@ final class SQLPoller {
     /// Marks a key as held when this client tries to acquire it. Another client may win the key and release it before
     /// the next poll. Without the mark, that poll would see no change and report no release.
     func assumeHeld(_ key: [UInt8]) {
-        for index in keys.indices where keys[index].isHeld == false && keys[index].name == key {
-            keys[index].isHeld = true
-        }
+        for index in keys.indices where keys[index].name == key { keys[index].wasAttempted = true }
     }
 
     /// Starts a poll if one is due, and returns one read command for each key.
@@ -78,18 +78,20 @@ final class SQLPoller {
     /// the subscription, and later polls report releases.
     private func record(_ answer: Answer, forKeyAt index: Int) -> [Push] {
         let wasHeld = keys[index].isHeld
+        let wasAttempted = exchange(&keys[index].wasAttempted, with: false)
         if case .key(let report) = answer {
             keys[index].isHeld = report.remaining > .zero
         } else {
-            keys[index].isHeld = wasHeld ?? true
+            keys[index].isHeld = wasHeld != false || wasAttempted
         }
         if wasHeld == nil, keys[index].isRefused {
             keys[index].isWanted = false
             return [.refused("more than \(Self.keys) subscriptions")]
         }
         if wasHeld == nil { return [.subscribed] }
-        guard wasHeld == true, keys[index].isHeld == false, keys[index].isWanted else { return [] }
-        quietSince = nil
+        guard wasHeld == true || wasAttempted, keys[index].isHeld == false, keys[index].isWanted else { return [] }
+        // An attempt alone does not speed polling up: under a commit that hangs, a key looks free, yet is refused.
+        if wasHeld == true { quietSince = nil }
         return [.message(.free, key: keys[index].name)]
     }
 }

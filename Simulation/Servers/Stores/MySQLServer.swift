@@ -88,7 +88,6 @@ package final class MySQLServer: LocalSQLServer {
         try server.administrate("GRANT ALL ON locks.* TO admin@'%'; GRANT REPLICATION SLAVE ON *.* TO admin@'%'")
         _ = try SQLTable.make(at: try NodeAddress(server.url(user: SQLUser.admin.login)))
         try server.administrate("GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO client@'%'")
-        try server.administrate("GRANT \(product.rightToSources) TO client@'%'")
         server.process.end(by: SIGTERM)
         // Each server makes its own name.
         _ = unsafe unlink("\(server.data)/auto.cnf")
@@ -131,13 +130,6 @@ extension MySQLServer {
         while time(nil) <= startedBy.withLock({ $0 }) { usleep(10_000) }
         process.end(by: SIGKILL)
         if !keepsKeys { try? takeData(of: Self.template(of: product)) }
-    }
-}
-
-extension MySQLServer.Product {
-    /// What a client needs to see whether the server is a replica.
-    package var rightToSources: String {
-        self == .mariaDB ? "REPLICA MONITOR ON *.*" : "SELECT ON performance_schema.replication_applier_status"
     }
 }
 #endif

@@ -47,7 +47,7 @@ internal import RedlockPlatform
     private var results: [SQLResult] = []
     /// The identity of the server that ran the last transaction (see ``MySQLStatements/server``).
     private var server: SQLResult?
-    private var dialect = MySQLStatements.Dialect()
+    private var isMariaDB = true
 
     var canListen: Bool { false }
 
@@ -110,7 +110,7 @@ extension MySQLConnection {
         } catch {
             return end(error.description, kind: .unreachable)
         }
-        dialect.isMariaDB = unsafe libmariadb.mariadb_connection(handle.pointer) != 0
+        isMariaDB = unsafe libmariadb.mariadb_connection(handle.pointer) != 0
         let texts = MySQLStatements.settings + MySQLStatements.permissions
         query(texts, statementIndices: texts.map { _ in nil })
     }
@@ -126,7 +126,7 @@ extension MySQLConnection {
         var texts = ["START TRANSACTION", MySQLStatements.server]
         var statementIndices: [Int?] = texts.map { _ in nil }
         for (index, statement) in statements.enumerated() {
-            let own = MySQLStatements.texts(for: statement, dialect: dialect)
+            let own = MySQLStatements.texts(for: statement, isMariaDB: isMariaDB)
             texts += own
             statementIndices += own.map { _ in index }
         }

@@ -35,15 +35,13 @@ enum MySQLStatements {
     static let server =
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
-    /// A query for the commits that have waited for a semi-synchronous replica for seconds. An ordinary user sees only
-    /// its own sessions.
-    static let awaitsReplica =
+    /// Two queries that show whether commits wait for a semi-synchronous replica. The first returns two rows of two
+    /// columns if none is connected. The second returns this user's commits that have waited for seconds.
+    static let semiSyncStatus = """
+        SHOW GLOBAL STATUS WHERE CONCAT(Variable_name, Value) RLIKE '^Rpl_semi_sync_(master|source)_(statusON|clients0)$'
+        """
+    static let semiSyncWaiters =
         "SELECT id FROM information_schema.processlist WHERE state LIKE 'Waiting for semi-sync ACK%' AND time >= 3"
-
-    /// Selects MariaDB or MySQL syntax. The two servers keep their status variables in different schemas.
-    struct Dialect: Hashable {
-        var isMariaDB = true
-    }
 
     /// The advice that error messages give if the user lacks a permission.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
@@ -75,7 +73,7 @@ enum MySQLStatements {
 
     /// Returns the SQL texts that implement a statement. Their results are merged into one ``SQLResult``: the rows are
     /// concatenated, and the counts of changed rows are added.
-    static func texts(for statement: SQLStatement, dialect: Dialect) -> [String] {
+    static func texts(for statement: SQLStatement, isMariaDB: Bool) -> [String] {
         switch statement {
         case .acquire(let key, let ownerID, let milliseconds, let label, let isContended):
             acquire(
@@ -130,7 +128,7 @@ enum MySQLStatements {
         case .clock:
             [clock]
         case .serverInfo:
-            serverInfo(dialect)
+            serverInfo(isMariaDB: isMariaDB)
         case .replaceMarker(let text, let earlier):
             [
                 "UPDATE redlock SET holder = \(literal(text.utf8)) WHERE resource = '' AND holder = \(literal(earlier.utf8))"
@@ -141,7 +139,7 @@ enum MySQLStatements {
                 findPage(after: cursor),
                 deletePage(
                     after: cursor, where: "fencing_token = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
-            ].map { limited($0, dialect: dialect) } + ["SELECT HEX(@last)"]
+            ].map { limited($0, isMariaDB: isMariaDB) } + ["SELECT HEX(@last)"]
         case .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
         }
@@ -229,8 +227,7 @@ enum MySQLStatements {
     ///   the difference is constant until a restart.
     /// - The server identity includes `server_id`, which always differs between a replica and its primary.
     /// - Only `read_only` marks a server as a replica, because a valid node may replicate other databases.
-    private static func serverInfo(_ dialect: Dialect) -> [String] {
-        let isMariaDB = dialect.isMariaDB
+    private static func serverInfo(isMariaDB: Bool) -> [String] {
         let schema = isMariaDB ? "information_schema" : "performance_schema"
         let table = "WHERE table_schema = DATABASE() AND table_name = 'redlock'"
         let text = """
@@ -268,9 +265,9 @@ enum MySQLStatements {
     }
 
     /// Limits a statement to half of the clean-up's timeout. MariaDB can limit any statement, but MySQL only a SELECT.
-    private static func limited(_ text: String, dialect: Dialect) -> String {
+    private static func limited(_ text: String, isMariaDB: Bool) -> String {
         let milliseconds = Cleaning.longestMilliseconds / 2
-        if dialect.isMariaDB { return "SET STATEMENT max_statement_time = \(Double(milliseconds) / 1_000) FOR \(text)" }
+        if isMariaDB { return "SET STATEMENT max_statement_time = \(Double(milliseconds) / 1_000) FOR \(text)" }
         let select = "SELECT"
         return text.hasPrefix(select)
             ? "\(select) /*+ MAX_EXECUTION_TIME(\(milliseconds)) */\(text.dropFirst(select.count))" : text

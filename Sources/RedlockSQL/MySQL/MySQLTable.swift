@@ -25,7 +25,9 @@ struct MySQLTable: BlockingTable {
     }
 
     func remarks() throws(SQLTable.Failure) -> [ServerInfo.Remark] {
-        try run(MySQLStatements.awaitsReplica).row.isEmpty ? [] : [SQLServer.standbyMissing]
+        let hasNoReplica = try run(MySQLStatements.semiSyncStatus).row.count == 4
+        let hasWaiters = try !run(MySQLStatements.semiSyncWaiters).row.isEmpty
+        return hasNoReplica || hasWaiters ? [SQLServer.standbyMissing] : []
     }
 
     func restoreVersionRow() throws(SQLTable.Failure) {

@@ -99,6 +99,7 @@ struct SharedDatabaseTests {
             postgreSQL: ["ALTER SYSTEM SET synchronous_standby_names = '*'", "SELECT pg_reload_conf()"],
             mariaDB: ["SET GLOBAL rpl_semi_sync_master_timeout = 1000000, rpl_semi_sync_master_enabled = 1"])
         for statement in stall { try server.administrate(statement) }
+        try await eventually("the doctor knows before any commit waits") { try await doctor().contains("synchronous") }
 
         let end = ContinuousClock.now + .seconds(40)
         while ContinuousClock.now < end {

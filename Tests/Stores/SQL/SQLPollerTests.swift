@@ -61,6 +61,17 @@ struct SQLPollerTests {
         #expect(interval(at: 62_000) == 100)
     }
 
+    @Test("Polls slow down for a key that looks free but is refused, as under a commit that hangs")
+    func refusedAlthoughFree() {
+        let (poller, pushes) = Self.make()
+        poller.subscribe(true, to: Self.key("a"))
+        while let now = poller.deadline, now < 60_000_000_000 {
+            poller.handle(.answers(poller.questions(at: now).map { _ in .key(KeyReport()) }))
+            poller.assumeHeld(Self.key("a"))
+        }
+        #expect((80...90).contains(pushes.take().count))
+    }
+
     @Test("After an attempt, a free key causes a notification even if no poll saw it held")
     func betweenReads() {
         let (poller, pushes) = Self.make()
