@@ -3,10 +3,17 @@ internal import RedlockIO
 
 /// A connection to one SQL node, for commands or for subscriptions. Commands that arrive during a transaction are
 /// batched into the next transaction.
+///
+/// A write that waits for a synchronous standby keeps its session, even after this process has exited. So that cron
+/// jobs cannot fill the server, *a connection that finds such a write in its handshake sets no key until that write has
+/// ended.*
 final class SQLNodeConnection {
     /// The maximum number of commands in one transaction, so that rows are not locked for long. Further commands wait
     /// for the next transaction.
     static let commandsPerBatch = 256
+
+    /// The time between two checks of whether commits are still held back, in nanoseconds.
+    static let heldCommitsInterval: Int64 = 1_000_000_000
 
     private enum Phase {
         case connecting
@@ -26,6 +33,8 @@ final class SQLNodeConnection {
     /// The identity of the server that ran the handshake.
     private var server: SQLResult?
     private var cleaning = Cleaning()
+    /// While commits are held back, the time at which to ask the server again; otherwise nil.
+    private var commitsHeldUntil: Int64?
 
     /// Creates a node connection. Call ``open()`` to connect.
     ///
@@ -62,9 +71,22 @@ final class SQLNodeConnection {
 
     func take(_ plan: SQLCommandPlan) {
         switch phase {
-        case .idle, .busy, .cleaning: queue.append(plan)
+        case .idle, .busy, .cleaning: queue.append(unlessCommitsAreHeld(plan))
         case .connecting, .handshake, .closed: break
         }
+    }
+
+    private func unlessCommitsAreHeld(_ plan: SQLCommandPlan) -> SQLCommandPlan {
+        guard let end = commitsHeldUntil, plan.newKey != nil else { return plan }
+        let refusal = Answer.failed(.other, SQLServer.standbyMissing.seen)
+        guard end <= time.nanoseconds else { return SQLCommandPlan(key: plan.key) { _ in refusal } }
+        return SQLCommandPlan(
+            key: plan.key, statements: [.heldCommits], answer: { _ in refusal },
+            followUp: { $0[0].row.isEmpty ? plan : nil })
+    }
+
+    private func record(heldCommits result: SQLResult) {
+        commitsHeldUntil = result.row.isEmpty ? nil : time.nanoseconds + Self.heldCommitsInterval
     }
 
     var hasWork: Bool { if case .idle = phase { !queue.isEmpty } else { false } }
@@ -109,17 +131,19 @@ final class SQLNodeConnection {
             break
         case (.opened, _):
             phase = .handshake
-            connection.run([.serverInfo])
+            connection.run([.serverInfo, .heldCommits])
         case (.committed(_, let server), _) where isAnotherServer(server):
             // Close the connection and discard the results. They come from a server that this client has not checked in
             // a handshake.
             end("a proxy has routed the connection to another server", kind: .unreachable)
         case (.committed(let results, let server), .handshake):
             self.server = server
-            handleHandshake(Handshake(serverInfo: results.last?.row ?? []))
+            record(heldCommits: results[1])
+            handleHandshake(Handshake(serverInfo: results[0].row, holdsCommits: commitsHeldUntil != nil))
         case (.rolledBack(let failure), .handshake):
             end(failure.reason, kind: failure.outage)
         case (.committed(let results, _), .busy(var batch)):
+            if let index = batch.statements.firstIndex(of: .heldCommits) { record(heldCommits: results[index]) }
             batch.recordSuccess(results)
             run(batch)
         case (.rolledBack(let failure), .busy(var batch)):

@@ -16,7 +16,7 @@ extension Handshake {
     /// 9. the ID of the Galera cluster; null for a standalone server.
     ///
     /// Replicas are not counted, because an ordinary user cannot tell them from backups and change feeds.
-    init(serverInfo row: [String?]) {
+    init(serverInfo row: [String?], holdsCommits: Bool = false) {
         guard row.count == 9, let server = row[6], let process = row[7] else {
             self = .unfit("the server did not identify itself")
             return
@@ -34,6 +34,7 @@ extension Handshake {
             marker: row[3] == "" ? nil : row[3])
         serverInfo.isReplica = row[1] == "1"
         if !isDurable { serverInfo.remarks = [Self.notDurable] }
+        if holdsCommits { serverInfo.remarks.append(SQLServer.standbyMissing) }
         self = .server(serverInfo)
     }
 

@@ -36,6 +36,8 @@ enum SQLStatement: Hashable, Sendable {
     case clock
     /// Reads the server info, from which a ``Handshake`` is built.
     case serverInfo
+    /// Returns a row if a commit of this user has waited for a synchronous standby for 3 s or more.
+    case heldCommits
     /// Replaces the data-loss marker in the table's version row, if the stored marker still equals `insteadOf`.
     case replaceMarker(String, insteadOf: String)
     /// Scans the page of rows after a cursor, and deletes the rows of released keys, and of keys that expired over 10 s
@@ -44,7 +46,6 @@ enum SQLStatement: Hashable, Sendable {
     case clean(after: String)
     case subscribe(key: [UInt8])
     case unsubscribe(key: [UInt8])
-
 }
 
 /// The rows that a statement returned, and the number of rows that it changed.

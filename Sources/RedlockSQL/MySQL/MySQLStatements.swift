@@ -35,13 +35,10 @@ enum MySQLStatements {
     static let server =
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
-    /// Two queries that show whether commits wait for a semi-synchronous replica. The first returns two rows of two
-    /// columns if none is connected. The second returns this user's commits that have waited for seconds.
-    static let semiSyncStatus = """
+    /// A query that returns two rows of two columns if commits need a semi-synchronous replica, and none is connected.
+    static let lacksReplica = """
         SHOW GLOBAL STATUS WHERE CONCAT(Variable_name, Value) RLIKE '^Rpl_semi_sync_(master|source)_(statusON|clients0)$'
         """
-    static let semiSyncWaiters =
-        "SELECT id FROM information_schema.processlist WHERE state LIKE 'Waiting for semi-sync ACK%' AND time >= 3"
 
     /// The advice that error messages give if the user lacks a permission.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
@@ -129,6 +126,8 @@ enum MySQLStatements {
             [clock]
         case .serverInfo:
             serverInfo(isMariaDB: isMariaDB)
+        case .heldCommits:
+            ["SELECT 1 FROM information_schema.processlist WHERE state LIKE 'Waiting for semi-sync ACK%' AND time >= 3"]
         case .replaceMarker(let text, let earlier):
             [
                 "UPDATE redlock SET holder = \(literal(text.utf8)) WHERE resource = '' AND holder = \(literal(earlier.utf8))"
@@ -220,7 +219,7 @@ enum MySQLStatements {
         ]
     }
 
-    /// Returns the server info query. For its columns, see ``Handshake/init(serverInfo:)``. Notes on the
+    /// Returns the server info query. For its columns, see ``Handshake/init(serverInfo:holdsCommits:)``. Notes on the
     /// columns:
     ///
     /// - The process identity includes the start time, `UNIX_TIMESTAMP() - uptime`. Both values count whole seconds, so

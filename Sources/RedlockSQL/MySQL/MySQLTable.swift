@@ -25,9 +25,7 @@ struct MySQLTable: BlockingTable {
     }
 
     func remarks() throws(SQLTable.Failure) -> [ServerInfo.Remark] {
-        let hasNoReplica = try run(MySQLStatements.semiSyncStatus).row.count == 4
-        let hasWaiters = try !run(MySQLStatements.semiSyncWaiters).row.isEmpty
-        return hasNoReplica || hasWaiters ? [SQLServer.standbyMissing] : []
+        try run(MySQLStatements.lacksReplica).row.count == 4 ? [SQLServer.standbyMissing] : []
     }
 
     func restoreVersionRow() throws(SQLTable.Failure) {

@@ -8,13 +8,11 @@ struct PostgreSQLInspection {
 
     private var oid: String { "'\(table)'::regclass" }
 
-    /// A query for whether commits wait for a synchronous standby: none is connected, or a lock's commit has waited for
-    /// seconds. An ordinary user sees no `sync_state`, and the `wait_event` only of its own sessions.
-    static let awaitsStandby = """
-        SELECT (current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') NOT IN ('local', 'off')
+    /// A query that returns a row if commits need a synchronous standby, and none is connected. An ordinary user sees no
+    /// `sync_state`.
+    static let lacksStandby = """
+        SELECT 1 WHERE current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') NOT IN ('local', 'off')
         AND NOT pg_is_in_recovery() AND NOT EXISTS (SELECT FROM pg_stat_replication WHERE coalesce(sync_state, '') <> 'async')
-        OR EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE '%redlock%'
-        AND query_start < clock_timestamp() - interval '3 s'))::int
         """
 
     /// A query for the table's owner, if that role is a stranger. A role is trusted if it can become this user or the
@@ -33,7 +31,7 @@ struct PostgreSQLInspection {
         """
         SELECT format('DROP TRIGGER %I ON \(table);', tgname) FROM pg_trigger WHERE tgrelid = \(oid) AND NOT tgisinternal
         UNION ALL SELECT format('DROP RULE %I ON \(table);', rulename) FROM pg_rewrite WHERE ev_class = \(oid)
-        UNION ALL SELECT format('DROP POLICY %I ON \(table);', polname) FROM pg_policy WHERE polrelid = \(oid) AND row_security_active(polrelid)
+        UNION ALL SELECT 'ALTER TABLE \(table) DISABLE ROW LEVEL SECURITY;' WHERE row_security_active(\(oid))
         UNION ALL SELECT format('ALTER TABLE %s DROP CONSTRAINT %I;', conrelid::regclass, conname) FROM pg_constraint
         WHERE \(oid) IN (conrelid, confrelid) AND contype IN ('c', 'f')
         UNION ALL SELECT format('DROP INDEX %s;', indexrelid::regclass) FROM pg_index
@@ -47,7 +45,7 @@ struct PostgreSQLInspection {
     /// or the table's owner anyway. The grantee 0 stands for `PUBLIC`.
     var grants: String {
         """
-        SELECT DISTINCT format('REVOKE TRIGGER, REFERENCES ON \(table) FROM %s;', coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+        SELECT DISTINCT format('REVOKE TRIGGER, REFERENCES ON \(table) FROM %s CASCADE;', coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
         FROM pg_class, aclexplode(relacl) WHERE oid = \(oid) AND privilege_type IN ('TRIGGER', 'REFERENCES')
         AND NOT (pg_has_role(grantee, current_user, 'MEMBER') OR pg_has_role(grantee, relowner, 'MEMBER'))
         """

@@ -193,6 +193,12 @@ struct PostgreSQLStatements {
         FROM txid_current_snapshot() seen, txid_snapshot_xmax(seen) horizon) THEN 5 END
         """
 
+    /// See ``SQLStatement/heldCommits``. Only this client's kind of statement is so short that its age shows the wait.
+    static let heldCommits = """
+        SELECT 1 FROM pg_stat_get_activity(NULL) WHERE current_setting('synchronous_commit') <> 'local'
+        AND wait_event = 'SyncRep' AND query LIKE '%redlock%' AND query_start < clock_timestamp() - interval '3 s' LIMIT 1
+        """
+
     /// The advice that error messages give if the user lacks a permission.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
 
@@ -228,7 +234,7 @@ struct PostgreSQLStatements {
         set_config('tcp_keepalives_count', '3', false)
         """
 
-    /// The server info query. For its columns, see ``Handshake/init(serverInfo:)``.
+    /// The server info query. For its columns, see ``Handshake/init(serverInfo:holdsCommits:)``.
     ///
     /// The server's identity includes the timeline, which changes on a promotion, and the table's OID, which changes
     /// when the table is restored from a dump.

@@ -27,8 +27,8 @@ final class PostgreSQLTable: BlockingTable {
         guard case let stranger?? = try run(PostgreSQLInspection(table: name).stranger).row.first else { return .found }
         throw SQLTable.Failure(
             "the table redlock belongs to the role \(stranger.excerpt()), which could run code as its clients. "
-                + "If you trust that role, run `redlock init` as that role. Otherwise drop the table, "
-                + "or add ?schema=NAME to the URL")
+                + "If you trust that role, run `redlock init` as that role; the clients need no change. "
+                + "If not, drop the table, or use another schema in all clients (?schema=NAME)")
     }
 
     func remarks() throws(SQLTable.Failure) -> [ServerInfo.Remark] {
@@ -38,8 +38,7 @@ final class PostgreSQLTable: BlockingTable {
             let risk = "Such code runs with the permissions of each client, and can give a lock two holders."
             return removals.isEmpty ? [] : [.init(seen: seen, risk: risk, change: removals.joined(separator: " "))]
         }
-        let isStalled = try run(PostgreSQLInspection.awaitsStandby)[0] == 1
-        return try (isStalled ? [SQLServer.standbyMissing] : [])
+        return try run(PostgreSQLInspection.lacksStandby).row.map { _ in SQLServer.standbyMissing }
             + remark("the table redlock has triggers or other code", removals: inspection.code)
             + remark("another role may add code to the table redlock", removals: inspection.grants)
     }

@@ -94,6 +94,7 @@ struct HostileUserTests {
             "ALTER TABLE redlock ADD extra int DEFAULT code()",
             "ALTER TABLE redlock ADD extra checked", "CREATE INDEX ON redlock ((fencing_token + code()))",
             "CREATE TABLE child (resource bytea REFERENCES redlock)",
+            "CREATE POLICY everything ON redlock USING (true); ALTER TABLE redlock ENABLE ROW LEVEL SECURITY",
         ] {
             try server.administrate(change)
             #expect(try await Redlock.firstAnswer(of: server.url) == "granted", "\(change)")

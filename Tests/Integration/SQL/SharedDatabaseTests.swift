@@ -83,9 +83,23 @@ struct SharedDatabaseTests {
         await redlock.shutdown()
     }
 
+    @Test("A trigger that needs the application's search_path is named as the cause, and the advice works")
+    func auditTrigger() async throws {
+        let server = try await PostgreSQLServer.start()
+        try server.administrate(
+            """
+            CREATE TABLE audit (); GRANT ALL ON audit TO client;
+            CREATE FUNCTION record() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO audit DEFAULT VALUES; RETURN NEW; END';
+            CREATE TRIGGER log BEFORE INSERT ON redlock FOR EACH ROW EXECUTE FUNCTION record()
+            """)
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("give its function its own search_path"))
+        try server.administrate("ALTER FUNCTION record() SET search_path = public")
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+    }
+
     /// Slow: the client must have time to replace its connection several times.
     @Test(
-        "While a synchronous standby is away, a service leaves two sessions, and the doctor names the cause",
+        "While a synchronous standby is away, a service leaves few sessions, new processes none, and all name the cause",
         arguments: [SQLStore.postgreSQL, .mariaDB])
     func stall(on store: SQLStore) async throws {
         let server = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin", "--sync-binlog=1"]))
@@ -110,15 +124,20 @@ struct SharedDatabaseTests {
         let waiting = store(
             postgreSQL: "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'",
             mariaDB: "SELECT count(*) FROM information_schema.processlist WHERE user = 'client' AND time > 3")
-        #expect(try server.administrate(waiting) == "2")
+        let sessions = try server.administrate(waiting)
+        #expect(["1", "2"].contains(sessions))
+        let late = try Redlock.forTest([server.url])
+        #expect(await late.answer().contains("commits are waiting for a synchronous standby"))
         #expect(try await doctor().contains("commits are waiting for a synchronous standby"))
 
         let cure = store(
             postgreSQL: ["ALTER SYSTEM RESET synchronous_standby_names", "SELECT pg_reload_conf()"],
             mariaDB: ["SET GLOBAL rpl_semi_sync_master_enabled = 0"])
         for statement in cure { try server.administrate(statement) }
-        try await eventually("the client recovers") { await redlock.answer() == "granted" }
-        await redlock.shutdown()
+        for client in [redlock, late] {
+            try await eventually("the client recovers") { await client.answer() == "granted" }
+            await client.shutdown()
+        }
     }
 
     @Test("A role with synchronous_commit = local needs no standby, and the doctor agrees")

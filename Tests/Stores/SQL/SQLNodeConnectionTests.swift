@@ -27,7 +27,11 @@ struct SQLNodeConnectionTests {
         func run(_ statements: [SQLStatement]) {
             transactions.append(statements)
             let results = statements.map {
-                $0 == .serverInfo ? SQLResult(row: Self.serverInfo) : SQLResult(row: ["1", "1", "1"], changed: 1)
+                switch $0 {
+                case .serverInfo: SQLResult(row: Self.serverInfo)
+                case .heldCommits: SQLResult()
+                default: SQLResult(row: ["1", "1", "1"], changed: 1)
+                }
             }
             handler(.committed(results))
         }
