@@ -21,7 +21,7 @@ let tcpConnectTimeout: Int32 = 2_000
 
 #if PostgreSQL || MySQL
 /// Makes the kernel end a connection whose packets have been lost for 30 s, whether it is idle or not. The engine may
-/// keep a silent SQL connection open without a limit, and by default TCP retransmits for 15 minutes.
+/// keep a silent SQL connection open for minutes, and by default TCP retransmits for 15 minutes.
 func detectDeadPeer(of socket: Int32) {
     KeepAlive.enable(on: socket)
     var milliseconds = (KeepAlive.idleSeconds + KeepAlive.intervalSeconds * KeepAlive.probes) * 1_000

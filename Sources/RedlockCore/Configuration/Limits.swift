@@ -123,8 +123,8 @@ package enum Limits {
     static let imminentExpiry = Nanoseconds.milliseconds(10)
 
     /// The minimum time between two replacements of a silent SQL connection, unless a grant or a renewal has succeeded
-    /// in between. A standby gets neither, and without this limit could replace only one connection in its life.
-    static let replacementInterval = Nanoseconds.seconds(600)
+    /// in between. Without this limit, a standby whose second connection breaks silently would never take over.
+    static let replacementInterval = Nanoseconds.seconds(300)
 
     /// The time for which a failover is suspected after a replica has disappeared. Sentinel needs 30 s to detect a
     /// failure by default, and 60 s with some Kubernetes charts.

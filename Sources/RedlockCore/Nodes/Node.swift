@@ -259,15 +259,15 @@ extension Node {
         endConnection(reason: reason, kind: kind, into: &batch)
     }
 
-    /// The start of a silence for which the connection may be closed; the distant future if it must stay open.
+    /// The time from which the connection's silence counts toward closing it.
     ///
     /// While a SQL server holds commits back, as for a synchronous standby that is away, it still accepts connections
     /// and answers reads. Each connection falls silent at its first write, and keeps its session after it is closed.
-    /// The rule: *close one silent connection, and another only after a grant or a renewal has succeeded.* So a stall
-    /// costs the server one more session for each process. A dial that finds another server replaces any connection.
+    /// The rule: *close one silent connection, and another only after a grant or a renewal has succeeded, or after five
+    /// minutes.* A dial that finds another server replaces any connection.
     func abandonableSilence(_ policy: Policy) -> Instant {
-        let isTooSoon = inFlight.silentSince < abandonedAt + Limits.replacementInterval
-        return isTooSoon && policy.stores[index].keepsAbandonedSessions ? .distantFuture : inFlight.silentSince
+        guard policy.stores[index].keepsAbandonedSessions else { return inFlight.silentSince }
+        return max(inFlight.silentSince, abandonedAt + Limits.replacementInterval)
     }
 
     /// Closes a silent connection.

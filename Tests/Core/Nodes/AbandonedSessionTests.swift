@@ -31,11 +31,12 @@ struct AbandonedSessionTests {
     }
 
     @Test(
-        "A SQL connection is replaced once, however long the stall lasts",
+        "A SQL connection is replaced once, and then every five minutes",
         arguments: [Capabilities.postgreSQL, .mariaDB])
     func once(store: Capabilities) {
         play(on: store) { script in
-            #expect(stall(script, for: .seconds(900)).replacements == 1)
+            #expect(stall(script, for: .seconds(300)).replacements == 1)
+            #expect(stall(script, for: .seconds(700)).replacements == 3)
             #expect(script.reports.contains { "\($0)".contains("synchronous standby") })
         }
     }
@@ -51,10 +52,10 @@ struct AbandonedSessionTests {
     }
 
     enum Recovery: CaseIterable {
-        case read, release, grant, renewal, nineMinutes, tenMinutes
+        case read, release, grant, renewal
     }
 
-    @Test("A grant, a renewal, or ten minutes without silence allow another replacement", arguments: Recovery.allCases)
+    @Test("Only a grant or a renewal allows another replacement", arguments: Recovery.allCases)
     func again(after recovery: Recovery) {
         play { script in
             let lease = script.hold(ttl: .seconds(3_000))
@@ -66,11 +67,9 @@ struct AbandonedSessionTests {
             case .release: script.adminRequest(.release(key: [1], ownerID: OwnerID(number: 1)))
             case .grant: script.acquire("other")
             case .renewal: script.extend(lease, ttl: .seconds(3_000))
-            case .nineMinutes: script.run(for: .seconds(540))
-            case .tenMinutes: script.run(for: .seconds(600))
             }
             script.reply(0..<min(script.unanswered(0).count, 1), .granted)
-            let expected = [.grant, .renewal, .tenMinutes].contains(recovery) ? 1 : 0
+            let expected = [.grant, .renewal].contains(recovery) ? 1 : 0
             #expect(stall(script, for: .seconds(40)).replacements == expected)
         }
     }
