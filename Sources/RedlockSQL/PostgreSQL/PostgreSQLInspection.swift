@@ -15,18 +15,18 @@ struct PostgreSQLInspection {
         AND NOT pg_is_in_recovery() AND NOT EXISTS (SELECT FROM pg_stat_replication WHERE coalesce(sync_state, '') <> 'async')
         """
 
-    /// A query for the table's owner, if that role is a stranger. A role is trusted if it can become this user or the
-    /// owner of the database, or if this user has been granted that role. A superuser has all roles without a grant.
+    /// A query for a stranger who owns the table or its schema; neither has to exist. A role is trusted if it can become
+    /// this user or the owner of the database. The schema `public` is created with the database, so its owner is trusted.
     var stranger: String {
         """
-        SELECT relowner::regrole FROM pg_class JOIN pg_database ON datname = current_database() WHERE pg_class.oid = \(oid)
-        AND NOT (pg_has_role(relowner, current_user, 'MEMBER') OR pg_has_role(relowner, datdba, 'MEMBER')
-        OR pg_has_role(relowner, 'USAGE') AND current_setting('is_superuser') = 'off')
+        SELECT owner::regrole FROM pg_database, (SELECT relowner FROM pg_class WHERE oid = to_regclass('\(table)')
+        UNION SELECT nspowner FROM pg_namespace WHERE nspname = (parse_ident('\(table)'))[1] AND nspname <> 'public') owners (owner)
+        WHERE datname = current_database() AND NOT (pg_has_role(owner, current_user, 'MEMBER') OR pg_has_role(owner, datdba, 'MEMBER'))
         """
     }
 
-    /// A query for the statements that remove all code from the table. A user-defined type (OID 16384 and above) counts
-    /// as code, because it may have check constraints.
+    /// A query for the statements that remove all code from the table. None of them deletes data. A domain counts as
+    /// code, because it may have check constraints.
     var code: String {
         """
         SELECT format('DROP TRIGGER %I ON \(table);', tgname) FROM pg_trigger WHERE tgrelid = \(oid) AND NOT tgisinternal
@@ -36,8 +36,11 @@ struct PostgreSQLInspection {
         WHERE \(oid) IN (conrelid, confrelid) AND contype IN ('c', 'f')
         UNION ALL SELECT format('DROP INDEX %s;', indexrelid::regclass) FROM pg_index
         WHERE indrelid = \(oid) AND (indexprs IS NOT NULL OR indpred IS NOT NULL)
-        UNION ALL SELECT format('ALTER TABLE \(table) DROP COLUMN %I;', attname) FROM pg_attribute
-        WHERE attrelid = \(oid) AND attnum > 5 AND NOT attisdropped AND (atthasdef OR atttypid >= 16384)
+        UNION ALL SELECT format('ALTER TABLE \(table) ALTER %I TYPE %s;', attname, typbasetype::regtype)
+        FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid WHERE attrelid = \(oid) AND typtype = 'd'
+        UNION ALL SELECT format('ALTER TABLE \(table) ALTER %I SET DEFAULT %s;', attname, CASE attname WHEN 'fencing_token' THEN '0' ELSE 'NULL' END)
+        FROM pg_attrdef JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE adrelid = \(oid)
+        AND (pg_attrdef.tableoid, pg_attrdef.oid) IN (SELECT classid, objid FROM pg_depend WHERE refclassid = 'pg_proc'::regclass)
         """
     }
 

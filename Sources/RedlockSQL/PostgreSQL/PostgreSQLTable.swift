@@ -20,15 +20,15 @@ final class PostgreSQLTable: BlockingTable {
     var clock: String { statements.text(.clock) }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome {
-        guard try run("SELECT (to_regclass('\(name)') IS NOT NULL)::int")[0] == 1 else {
-            try run(statements.creation)
-            return .made
+        if case let stranger?? = try run(PostgreSQLInspection(table: name).stranger).row.first {
+            throw SQLTable.Failure(
+                "the table redlock or its schema belongs to the role \(stranger.excerpt()), which could run code as its "
+                    + "clients. If you trust that role, run `redlock init` as that role; the clients need no change. "
+                    + "If not, drop the table, or use another schema in all clients (?schema=NAME)")
         }
-        guard case let stranger?? = try run(PostgreSQLInspection(table: name).stranger).row.first else { return .found }
-        throw SQLTable.Failure(
-            "the table redlock belongs to the role \(stranger.excerpt()), which could run code as its clients. "
-                + "If you trust that role, run `redlock init` as that role; the clients need no change. "
-                + "If not, drop the table, or use another schema in all clients (?schema=NAME)")
+        guard try run("SELECT (to_regclass('\(name)') IS NULL)::int")[0] == 1 else { return .found }
+        try run(statements.creation)
+        return .made
     }
 
     func remarks() throws(SQLTable.Failure) -> [ServerInfo.Remark] {

@@ -61,13 +61,14 @@ struct HostileUserTests {
         arguments: [SQLUser.admin.login, SQLUser.client.login], ["public", "poor"])
     func sameName(user: String, schema: String) async throws {
         let server = try await Self.sharedServer()
-        try server.administrate("DROP TABLE redlock; \(Self.trap(in: schema))")
+        try server.administrate("DROP TABLE redlock; \(Self.trap(in: schema)); RESET ROLE; GRANT poor TO client")
         let url = server.url(user: user) + "?schema=\(schema)"
         #expect(try await Self.initialize(url).contains("belongs to the role poor"))
         #expect(try !Self.isStolen(on: server))
 
-        try server.administrate("CREATE SCHEMA \"Own\" AUTHORIZATION client")
-        #expect(try await Self.initialize(server.url(user: user) + "?schema=Own").contains("was created"))
+        try server.administrate("CREATE SCHEMA \"Own\" AUTHORIZATION client; DROP TABLE \(schema).redlock")
+        #expect(try await Self.initialize(server.url(user: user) + "?schema=poor").contains("belongs to the role poor"))
+        #expect(try await Self.initialize(server.url + "?schema=Own").contains("was created"))
     }
 
     @Test("The doctor names the statement that removes each kind of code, and each grant that allows adding some")
@@ -76,7 +77,8 @@ struct HostileUserTests {
         try server.administrate(
             """
             CREATE FUNCTION code() RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 0'; CREATE DOMAIN checked int CHECK (code() = 0);
-            CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'; GRANT ALL ON redlock TO client
+            CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'; GRANT ALL ON redlock TO client;
+            ALTER TABLE redlock ADD created timestamptz DEFAULT now()
             """)
         func advice() async throws -> [String] {
             let report = try await CLI.run(["doctor", "--json", "--node", server.url])
@@ -92,7 +94,8 @@ struct HostileUserTests {
             "CREATE RULE extra AS ON DELETE TO redlock DO INSTEAD DELETE FROM secret",
             "ALTER TABLE redlock ADD CHECK (fencing_token >= code())",
             "ALTER TABLE redlock ADD extra int DEFAULT code()",
-            "ALTER TABLE redlock ADD extra checked", "CREATE INDEX ON redlock ((fencing_token + code()))",
+            "ALTER TABLE redlock ADD other checked", "ALTER TABLE redlock ALTER fencing_token SET DEFAULT code()",
+            "CREATE INDEX ON redlock ((fencing_token + code()))",
             "CREATE TABLE child (resource bytea REFERENCES redlock)",
             "CREATE POLICY everything ON redlock USING (true); ALTER TABLE redlock ENABLE ROW LEVEL SECURITY",
         ] {

@@ -37,7 +37,8 @@ struct SharedDatabaseTests {
             Roles(
                 testDescription: "rotating logins that act as one role",
                 statements: """
-                    GRANT CREATE ON SCHEMA public TO poor; GRANT poor TO first, second; ALTER ROLE first SET role = poor
+                    GRANT CREATE ON SCHEMA public TO poor; GRANT poor TO first, second; ALTER ROLE first SET role = poor;
+                    ALTER ROLE second SET role = poor
                     """),
             Roles(
                 testDescription: "a migration role that can become the application role",
