@@ -19,7 +19,7 @@ final class EtcdNodeConnection {
         case closed
     }
 
-    private let search: EtcdSearch
+    let search: EtcdSearch
     /// The ``EtcdSession`` for the cluster member that `search` selected.
     private(set) var session: EtcdSession?
     private let time: TimeSource

@@ -6,6 +6,10 @@ internal import RedlockCore
 /// Selects the cluster member that a connection uses. The search sends one read to every IP address of every host, in
 /// parallel, and selects the first member that responds. So a member that hangs, or is cut off from the majority,
 /// causes no delay.
+///
+/// Checking a password costs etcd 0.1 s, so after a restart the sign-ins queue up. Repeating a slow one would only
+/// lengthen that queue. Yet a fresh dial is needed if a load balancer has picked a member that hangs. The rule: *sign in
+/// only after the member has answered, and only if no other search is signing in.*
 final class EtcdSearch {
     /// A member's response, and the ``EtcdSession`` that received it.
     struct Finding {
@@ -27,6 +31,10 @@ final class EtcdSearch {
     private var candidates = 0
     private var failure: EtcdFailure?
     private var winner: Finding?
+    /// When this search began to sign in, on the `BootClock`; nil if it is not signing in.
+    private var signInStart: Int64?
+    /// Whether another search for the same node is signing in.
+    var hasRival = { false }
     private var handler: ((Result<Finding, EtcdFailure>) -> Void)?
 
     /// Creates a search among the cluster members in `address`. Call ``begin(_:)`` to start it.
@@ -40,6 +48,12 @@ final class EtcdSearch {
 
     /// Whether a reconnect might find a cluster member other than the selected one.
     var hasAlternative: Bool { candidates > 1 }
+
+    /// Whether a sign-in is in progress, and has not exceeded the timeout of a dial.
+    var isSigningIn: Bool {
+        let earliest = BootClock.nanoseconds - Capabilities.etcd.shortestDialTimeout.count
+        return winner == nil && handler != nil && earliest < signInStart ?? .min
+    }
 
     /// Starts the search.
     ///
@@ -74,6 +88,17 @@ final class EtcdSearch {
         let session = EtcdSession(client, to: address, member: member, at: host)
         sessions.append(session)
         candidates += 1
+        guard session.hasUser else { return read(with: session) }
+        session.ping { [self] failure in
+            if let failure { return dropCandidate(failure) }
+            // Stay idle beside a rival. The engine ends this dial when the rival succeeds, or else starts another.
+            guard signInStart != nil || !hasRival() else { return }
+            signInStart = signInStart ?? BootClock.nanoseconds
+            read(with: session)
+        }
+    }
+
+    private func read(with session: EtcdSession) {
         session.signIn { [self] result in
             if case .failure(let failure) = result { return dropCandidate(failure) }
             session.ask("/v3/kv/txn", request: EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.marker)])) {

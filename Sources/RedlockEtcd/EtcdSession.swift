@@ -67,6 +67,13 @@ final class EtcdSession {
         signingIn = []
     }
 
+    /// Sends a request that costs the member almost nothing. Any response counts as a success.
+    func ping(_ done: @escaping (EtcdFailure?) -> Void) {
+        send("/version", request: .record([:]), line: nil) {
+            if case .failure(let failure) = $0 { done(failure) } else { done(nil) }
+        }
+    }
+
     /// Authenticates, if the address includes a user.
     func signIn(_ done: @escaping (Result<Void, EtcdFailure>) -> Void) {
         guard let user else { return done(.success(())) }

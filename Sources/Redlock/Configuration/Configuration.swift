@@ -82,8 +82,8 @@ extension Redlock {
         public var nodeTimeout = Duration(Settings.standard.nodeTimeout)
 
         /// The time allowed for connecting and authenticating. After this time, another connection attempt starts in
-        /// parallel. Default 2 s; 1 ms to 1 minute. On SQL and etcd, an attempt times out only after 10 s. Until then,
-        /// an attempt runs alone if it is to etcd, or is the first of its process.
+        /// parallel. Default 2 s; 1 ms to 1 minute. On SQL and etcd, an attempt times out only after 10 s, and the
+        /// first attempt of a process runs alone.
         ///
         /// A new client's requests wait for its first connection attempt; the ``nodeTimeout`` starts after that.
         ///

@@ -15,13 +15,14 @@ struct Dial: Sendable {
 /// - The server is slow. Then the client should wait, because repeated TLS handshakes keep the server overloaded.
 /// - The server has been replaced. Then only a new dial finds the new server.
 ///
-/// The rule: *keep a slow dial open, and allow a fresh one beside it when that could help. The first dial that reaches
-/// a primary cancels the others.* The slow dial is then called *late*. The oldest dial stays open for up to 30 s.
+/// The rule: *when a dial exceeds the connect timeout, keep it open and allow a new dial in parallel. The first dial
+/// that reaches a primary cancels the others.* A dial that has exceeded the timeout is called *late*. The oldest dial
+/// stays open for up to 30 s.
 ///
-/// A dial *times out*, and is reported as a failure, after ``Policy/dialTimeout(of:)``: 2 s on Redis, and 10 s on SQL
-/// and etcd. It is late by then. It is late sooner, after the connect timeout, only if the address may have moved to a
-/// successor, which a holder must reach within the quarantine. That excludes etcd, whose members share all keys, and a
-/// process that has never connected. Their fresh dials would only multiply the sign-ins of a slow server.
+/// A dial *times out*, and is reported as a failure, after ``Policy/dialTimeout(of:)``. On Redis, that is when it
+/// becomes late. SQL and etcd get 10 s, but new dials begin as early as on Redis, because a holder must reach a
+/// successor, or another member, in time. A process that has never connected holds nothing, so its first dial stays
+/// alone until it times out. Otherwise many new processes would multiply the sessions of a server with slow logins.
 ///
 /// For example, a server hangs from 0 s, and dials begin every 2 s: at 1 s, 3 s, 5 s and so on. If the server resumes
 /// at 6 s, the dial from 1 s succeeds. If the server is replaced at 6 s instead, the dial from 7 s succeeds.
@@ -34,8 +35,8 @@ struct Dialer: Sendable {
     private var lastID: ConnectionID
     /// The connection attempts in progress, oldest first.
     private var open: [Dial] = []
-    /// The time at which the newest connection attempt becomes late. Nil once that attempt has finished or has been
-    /// marked as late.
+    /// The time at which the newest connection attempt exceeds the connect timeout. Nil once that attempt has finished
+    /// or has been marked as late.
     private(set) var lateAt: Instant?
     /// Whether the last connection attempt finished only after it had timed out. If so, the node is known to be slow,
     /// and the next attempt that times out is not treated as an outage.
@@ -69,8 +70,7 @@ struct Dialer: Sendable {
         if open.count == Self.capacity { batch.directives.append(.endDial(node: node, open.remove(at: 1).id)) }
         lastID = ConnectionID(number: lastID.number + 1, role: lastID.role)
         open.append(Dial(id: lastID, startedAt: batch.now, timeoutAt: batch.now + batch.policy.dialTimeout(of: node)))
-        let mayHaveMoved = batch.policy.stores[node].canBeDeposed
-        lateAt = batch.now + (mayHaveMoved ? batch.policy.connectTimeout : batch.policy.dialTimeout(of: node))
+        lateAt = batch.now + batch.policy.connectTimeout
         batch.directives.append(.dial(node: node, lastID))
     }
 
@@ -86,7 +86,7 @@ struct Dialer: Sendable {
         return remove(at: index)
     }
 
-    /// Allows a new connection attempt if the newest one is late at `instant`.
+    /// Allows a new connection attempt if the newest one has exceeded the connect timeout at `instant`.
     mutating func markLate(at instant: Instant) {
         if let lateAt, lateAt <= instant { self.lateAt = nil }
     }

@@ -39,17 +39,6 @@ struct SlowDialTests {
         }
     }
 
-    @Test("After a restart of etcd, a slow sign-in gets 10 s before another begins")
-    func etcdRedial() {
-        play(on: [.etcd]) { script in
-            disconnectAndRedial(script)
-            script.advance(by: .milliseconds(9_900))
-            #expect(script.openDials(0).map(\.number) == [2])
-            script.advance(by: .milliseconds(200))
-            #expect(script.openDials(0).map(\.number) == [2, 3])
-        }
-    }
-
     @Test("A holder dials a silent SQL server every 2 s", arguments: [Capabilities.postgreSQL, .mariaDB])
     func silentServer(store: Capabilities) {
         play(on: [store]) { script in
