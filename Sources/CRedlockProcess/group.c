@@ -17,10 +17,11 @@ struct cprocess_tether cprocess_tether(pid_t group) {
     struct cprocess_tether tether = {{-1, -1}};
     if (pipe2(tether.ends, O_CLOEXEC) != 0) return tether;
     for (int end = 0; end < 2; end++) {
-        fcntl(tether.ends[end], F_SETOWN, -group);
         fcntl(tether.ends[end], F_SETSIG, SIGKILL);
         fcntl(tether.ends[end], F_SETFL, O_ASYNC);
     }
+    // Set the owner last, because gVisor sends the signal as soon as O_ASYNC is set on an end that is ready.
+    for (int end = 0; end < 2; end++) fcntl(tether.ends[end], F_SETOWN, -group);
     return tether;
 }
 
