@@ -8,9 +8,9 @@ import RedlockPlatform
 ///
 /// 1. A signal cancels the wait for the lock. Once the command runs, signals normally go only to the command, so that
 ///    it can stop its workers in its own order. After the command has exited, signals go to its orphans.
-/// 2. The lock is held until the descendants have exited too. After a stop request, each orphan gets one SIGTERM and
-///    unlimited time to exit. If the lock is lost, all descendants get SIGTERM, and SIGKILL after the grace period.
-///    With `--forever`, descendants are stopped in the same way when the command exits by itself.
+/// 2. The lock is held until the descendants have exited too, except for daemons. After a stop request, each orphan
+///    gets one SIGTERM and unlimited time to exit. If the lock is lost, all descendants get SIGTERM, and SIGKILL after
+///    the grace period. With `--forever`, descendants are stopped in the same way when the command exits by itself.
 /// 3. The run ends with one ``Verdict``, which is a success only if all of the work is complete.
 struct Supervisor {
     enum Phase {
@@ -165,11 +165,8 @@ extension Supervisor {
         switch phase {
         case .waiting, .done, .draining(_, .nothing, _): return false
         case .running: return true
-        case .draining(let exit, let remains, _):
-            if rules.isLeader || isLockLost || stopRequest != nil { return true }
-            // If only daemons are left and the command succeeded, the lock can be released. If the command failed, keep
-            // the lock, because the workers of a crashed command can look like daemons.
-            return !rules.releasesAtExit && (remains == .work || exit != .code(0))
+        case .draining(_, let remains, _):
+            return rules.isLeader || isLockLost || stopRequest != nil || remains == .work && !rules.releasesAtExit
         }
     }
 
@@ -193,7 +190,7 @@ extension Supervisor {
             cutShortExit = .signal(stopRequest)
             return [.terminateOrphans]
         }
-        guard rules.isLeader else { return remains == .daemons ? [.terminateOrphans] : [] }
+        guard rules.isLeader else { return [] }
         // The `--forever` command has exited, and its leftover processes must be terminated. Report that as a failure,
         // with exit code 143 (128 + SIGTERM). A real death by SIGTERM would look like a clean stop to systemd.
         cutShortExit = .code(ExitCode.signal(SIGTERM))

@@ -136,11 +136,11 @@ struct SupervisorTests {
     func keys(row: Row) throws { try row.check() }
 
     @Test(
-        "Descendants are terminated after a request to stop, the end of a leader, or a failure that leaves daemons",
+        "Descendants are terminated after a request to stop or the end of a leader, but not after a failure",
         arguments: [
             Row(.plain, .exit(1), .checked(.work), does: []),
             Row(.plain, .exit(0), .checked(.daemons), does: []),
-            Row(.plain, .exit(1), .checked(.daemons), does: [.terminateOrphans]),
+            Row(.plain, .exit(1), .checked(.daemons), does: []),
             Row(.plain, .started, .signal(SIGINT), .exit(0), .checked(.daemons), does: [.terminateOrphans]),
             Row(.plain, .started, .signal(SIGHUP), .death(SIGHUP), .checked(.work), does: [.terminateOrphans]),
             Row(.plain, .started, .signal(SIGHUP), .exit(0), .checked(.work), does: []),
@@ -200,6 +200,7 @@ struct SupervisorTests {
     func release() {
         #expect(Supervisor(.plain, after: [.exit(0), .checked(.work)]).verdict == nil)
         #expect(Supervisor(.plain, after: [.exit(0), .checked(.daemons)]).verdict == .succeeded)
+        #expect(Supervisor(.plain, after: [.exit(1), .checked(.daemons)]).verdict == .failed(exitCode: 1))
         #expect(Supervisor(.releaseAtExit, after: [.exit(0), .checked(.work)]).verdict == .succeeded)
     }
 
