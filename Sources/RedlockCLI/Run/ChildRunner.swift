@@ -90,12 +90,7 @@ final class ChildRunner {
             conditions.withheld = options.descriptors.others.filter { $0 != pipe }
             return try ChildProcess(options.command, conditions: conditions)
         }
-        let jobControl = JobControl(
-            descendants, terminal: terminal,
-            isOutOfTime: { [options] in
-                !options.mayOutlastLock && (!lease.isValid || lease.remaining <= options.rules.grace)
-            },
-            kill: { self.handle(.outOfTime) })
+        let jobControl = JobControl(descendants, terminal: terminal) { self.stopIfLost(lease) }
         run = Run(descendants: descendants, jobControl: jobControl, lease: lease)
         handle(.started)
         return descendants.command
@@ -103,11 +98,19 @@ final class ChildRunner {
 
     private func watch(_ lease: Lease) async {
         guard await lease.waitForLoss() != nil, !Task.isCancelled else { return }
+        stopIfLost(lease)
+    }
+
+    /// Stops the command and its descendants if the lease is lost or has expired. Returns whether that is the case.
+    @discardableResult
+    private func stopIfLost(_ lease: Lease) -> Bool {
+        guard lease.loss != nil || lease.validUntil <= .now else { return false }
         // Check the processes before reporting the loss: if this program was paused, the command may have finished in
         // the meantime.
         reap()
         check()
-        handle(.lockLost)
+        handle(.lockLost(expiry: options.mayOutlastLock ? nil : lease.validUntil))
+        return true
     }
 
     private func drain() async -> Verdict {

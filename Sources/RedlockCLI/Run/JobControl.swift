@@ -4,8 +4,8 @@ import RedlockPlatform
 /// Implements shell job control for `redlock run`: Ctrl-Z, `fg`, and passing the terminal to the command.
 ///
 /// When the command is suspended, the shell expects this program to be suspended too. That stops lock renewal, so this
-/// program suspends all descendants first. After `fg`, the descendants resume if the lease has enough time left.
-/// Otherwise they are killed.
+/// program suspends all descendants first. After `fg`, the descendants resume, unless the lease has expired. Then
+/// they are killed first.
 @MainThread
 final class JobControl {
     /// The maximum delay between SIGTSTP and SIGSTOP, during which processes can suspend themselves. A nested
@@ -14,21 +14,15 @@ final class JobControl {
 
     private let descendants: Descendants
     private let terminal: ControllingTerminal
-    /// Whether the command must be killed at once, because the lease has at most the `--grace` period left. Always
-    /// false if the options allow the command to outlast the lock.
-    private let isOutOfTime: () -> Bool
-    private let kill: () -> Void
+    /// Stops the descendants if the lock is lost, and returns whether it is.
+    private let stopIfLockIsLost: () -> Bool
     /// Whether this program has received SIGTSTP and is waiting for the command to suspend.
     private var isSuspendWanted = false
 
-    init(
-        _ descendants: Descendants, terminal: ControllingTerminal, isOutOfTime: @escaping () -> Bool,
-        kill: @escaping () -> Void
-    ) {
+    init(_ descendants: Descendants, terminal: ControllingTerminal, stopIfLockIsLost: @escaping () -> Bool) {
         self.descendants = descendants
         self.terminal = terminal
-        self.isOutOfTime = isOutOfTime
-        self.kill = kill
+        self.stopIfLockIsLost = stopIfLockIsLost
     }
 
     /// Forwards SIGTSTP to the running command, which decides whether to suspend itself.
@@ -41,7 +35,7 @@ final class JobControl {
     func suspendWithOrphans() {
         guard suspendDescendants() else { return }
         _ = ProcessStart.stop(withGroup: false)
-        killIfOutOfTime()
+        _ = stopIfLockIsLost()
         try? descendants.signal(SIGCONT, to: .all)
     }
 
@@ -65,7 +59,7 @@ final class JobControl {
         // request the terminal, suspend our process group with the same SIGTTIN or SIGTTOU that suspended the command.
         let asksOuter = wantsTerminal && HeldLocks.inherited.depth > 0
         let hasStopped = ProcessStart.stop(withGroup: hasTerminal || asksOuter, by: asksOuter ? signal : SIGTSTP)
-        killIfOutOfTime()
+        _ = stopIfLockIsLost()
         if hasTerminal { terminal.give(to: group) }
         // If this program failed to suspend itself, no shell will give it the terminal. A command that needs the
         // terminal would then stop again at once, so leave it suspended.
@@ -77,27 +71,20 @@ final class JobControl {
         return descendants.remains != .nothing
     }
 
-    private func killIfOutOfTime() {
-        if isOutOfTime(), hasWork() { kill() }
-    }
-
-    /// Suspends the command and all descendants, or kills them if the lease is running out. Returns true only if they
-    /// were suspended.
+    /// Suspends the command and all descendants, or stops them if the lock is lost. Returns true only if they were
+    /// suspended.
     private func suspendDescendants() -> Bool {
         do {
             // Send SIGTSTP first because, unlike SIGSTOP, it can be caught. A descendant such as a nested `redlock run`
             // needs that chance to suspend its own children.
             try descendants.signal(SIGTSTP, to: .all)
             // This loop blocks the main thread, which normally handles a lost lock. So the loop checks the lease
-            // itself, with `isOutOfTime`.
+            // itself.
             let deadline = ContinuousClock.now + Self.stopTime
-            while .now < deadline, !isOutOfTime(),
+            while .now < deadline, !stopIfLockIsLost(),
                 descendants.members().contains(where: { !$0.isStopped && !$0.hasEnded })
             { usleep(5_000) }
-            guard hasWork(), !isOutOfTime() else {
-                killIfOutOfTime()
-                return false
-            }
+            guard hasWork(), !stopIfLockIsLost() else { return false }
             try descendants.signal(SIGSTOP, to: .all)
             return true
         } catch {

@@ -139,7 +139,7 @@ extension RunCommand {
             guard error is ChildRunner.LeaseExpired else { throw error }
             throw RedlockError(.expired, "the lease ended before the command could start", resource: options.resource)
         }
-        let loss = await holder.lease.lossOrLapse() ?? lossWhileSuspended(end.verdict)
+        let loss = await holder.lease.lossOrLapse()
         let watch = end.verdict == .succeeded ? watchRelease(exit: .code(ExitCode.lost)) : nil
         defer { watch?.cancel() }
         do {

@@ -125,17 +125,7 @@ struct RunCommand {
         let watch = options.minimumHold != nil ? watchRelease(exit: verdict.exit) : nil
         defer { watch?.cancel() }
         do { try await lease.releaseAfterWork() } catch { return error }
-        return lossWhileSuspended(verdict)
-    }
-
-    /// Returns a "lock lost" error if the verdict is `lost`, otherwise nil.
-    ///
-    /// If the child process stays suspended until the lease is about to expire, this program kills the child. The lease
-    /// may still be valid and report no loss, so the error is created here.
-    func lossWhileSuspended(_ verdict: Verdict) -> RedlockError? {
-        guard verdict == .lost else { return nil }
-        return RedlockError(
-            .lost, "the lease expired or nearly expired while the command was suspended", resource: options.resource)
+        return nil
     }
 
     /// Starts a task that monitors the last write to the nodes: the run's success, or the hold for `--at-least`.

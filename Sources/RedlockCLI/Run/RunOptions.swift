@@ -106,7 +106,7 @@ struct RunOptions: Sendable {
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
         configuration.maximumHold = try arguments.time("max-hold", Self.holdLimits)
         // A lock that cannot be renewed is reported as lost `margin` before it expires. Use that as the default delay
-        // between SIGTERM and SIGKILL, so that the child process is killed by the time the lock expires.
+        // between SIGTERM and SIGKILL. Only a longer delay may last beyond the expiry.
         let margin = min(ttl, configuration.maximumHold ?? ttl) / 10
         let grace = try arguments.time("grace") ?? margin
         configuration.fencing = arguments.has("fencing")

@@ -43,9 +43,8 @@ extension Supervisor {
         /// Reports which processes are still running. Sent in response to each ``Action/check(at:)``, and periodically
         /// after the child process has exited.
         case checked(Remains)
-        case lockLost
-        /// The child process is suspended, and the lease expires too soon for a graceful stop. Kill all processes now.
-        case outOfTime
+        /// The lock is lost. The grace period ends at `expiry` at the latest, unless that is nil.
+        case lockLost(expiry: ContinuousClock.Instant?)
     }
 
     enum Action: Hashable, Sendable {

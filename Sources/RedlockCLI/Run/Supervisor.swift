@@ -78,17 +78,13 @@ struct Supervisor {
             return [.keep(key)]
         case .checked(let remains):
             return drain(remains, at: now) + dueActions(at: now)
-        case .lockLost:
+        case .lockLost(let expiry):
             guard needsLock else { return [] }
             // A `--forever` command that exited before the lock was lost must not restart. So leave `isLockLost` false,
             // and only stop the descendants.
-            if case .draining = phase, rules.isLeader { return beginGracePeriod(at: now) }
+            if case .draining = phase, rules.isLeader { return beginGracePeriod(at: now, until: expiry) }
             isLockLost = true
-            return beginGracePeriod(at: now)
-        case .outOfTime:
-            isLockLost = true
-            killTime = now
-            return [.killAll]
+            return beginGracePeriod(at: now, until: expiry)
         }
     }
 }
@@ -197,10 +193,13 @@ extension Supervisor {
         return beginGracePeriod(at: now)
     }
 
-    private mutating func beginGracePeriod(at now: ContinuousClock.Instant) -> [Action] {
+    private mutating func beginGracePeriod(at now: ContinuousClock.Instant, until limit: ContinuousClock.Instant? = nil)
+        -> [Action]
+    {
         guard killTime == nil else { return [] }
-        killTime = now + rules.grace
-        return [.terminateAll, .check(at: now + rules.grace)]
+        let end = min(now + rules.grace, limit ?? now + rules.grace)
+        killTime = end
+        return now < end ? [.terminateAll, .check(at: end)] : [.killAll]
     }
 
     /// Whether to give up on processes that have survived SIGKILL for `killTimeout`. Always false with `--forever`,

@@ -113,6 +113,41 @@ struct LostLockTests {
         #expect(!lines.contains("outlived"))
     }
 
+    /// A script that runs `job` in the background, calls `pause` once that prints its process ID, and resumes both after
+    /// the lock has expired. It prints the exit code. `$job` is redlock's process, and `$work` that of the work.
+    private static func pausing(_ job: String, by pause: String) -> String {
+        """
+        set -m; exec 3< <(:) 4<>/dev/fd/3; \(job) >&4 3<&- 4>&- </dev/null & job=$!; read work <&4; \(pause)
+        until grep -q '^State:.T' /proc/$job/status && [ $(redis-cli -u $REDLOCK_NODES EXISTS r) = 0 ]; do sleep 0.1; done
+        kill -CONT $job; until grep -qs '^State:.Z' /proc/$job/status || ! [ -e /proc/$job ]; do sleep 0.1; done
+        wait $job; echo "exit $?"; echo end >&4; read said <&4; echo "then: $said"
+        """
+    }
+
+    /// Prints its process ID, and later whether it was resumed or got SIGTERM.
+    private static let work =
+        #"trap "echo terminated; exit" TERM; trap "echo resumed" CONT; echo $$; while :; do sleep 0.1; done"#
+
+    @Test(
+        "After a pause beyond the TTL, the work is killed before it resumes, unless --grace is above the default",
+        arguments: [
+            ("", "kill -STOP $job $work", "end"), ("", "kill -TSTP $job", "end"),
+            ("--grace 1m", "kill -STOP $job $work", "terminated"),
+        ])
+    func paused(options: String, pause: String, said: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = "$RUN --ttl 4s \(options) r -- sh -c '\(Self.work)'"
+        try await cluster.expect(Self.pausing(job, by: pause), saying: "exit 76", "then: \(said)")
+    }
+
+    @Test("After Ctrl-Z beyond the TTL, an orphan is killed before it resumes")
+    func suspendedOrphan() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let orphan = "while [ -e /proc/$1 ]; do sleep 0.1; done; \(Self.work)"
+        let job = #"$RUN --ttl 4s r -- sh -c 'sh -c "$0" - $$ &' '\#(orphan)'"#
+        try await cluster.expect(Self.pausing(job, by: "kill -TSTP $job"), saying: "exit 76", "then: end")
+    }
+
     @Test("the exit code is 76 if the release finds the lock gone")
     func gone() async throws {
         let cluster = try await startCluster(nodes: 1)

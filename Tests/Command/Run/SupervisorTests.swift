@@ -17,6 +17,9 @@ extension Supervisor.Rules {
 }
 
 extension Supervisor.Event {
+    fileprivate static var loss: Self { .lockLost(expiry: nil) }
+    fileprivate static var expiry: Self { .lockLost(expiry: start) }
+
     fileprivate static func signal(_ number: Int32) -> Self { .received(.init(number: number)) }
     fileprivate static func terminal(_ number: Int32) -> Self { .received(.init(number: number, isFromTerminal: true)) }
 
@@ -129,7 +132,7 @@ struct SupervisorTests {
             Row(.plain, .started, .death(SIGSEGV, hadTerminal: true), does: []),
             Row(.plain, .started, .signal(SIGINT), .death(SIGINT, hadTerminal: true), does: []),
             Row(.plain, .started, .signal(SIGTERM), .death(SIGINT, hadTerminal: true), does: []),
-            Row(.plain, .started, .lockLost, .death(SIGINT, hadTerminal: true), does: []),
+            Row(.plain, .started, .loss, .death(SIGINT, hadTerminal: true), does: []),
             Row(.plain, .exit(0), .terminal(SIGINT), does: [ctrlC, .forward(SIGINT, to: .group)]),
             Row(.plain, .exit(0), .checked(.nothing), .terminal(SIGINT), does: [ctrlC]),
         ])
@@ -156,18 +159,23 @@ struct SupervisorTests {
     @Test(
         "A lost lock terminates all work once, and kills it after the grace period",
         arguments: [
-            Row(.plain, .started, .lockLost, does: gracePeriod),
-            Row(.plain, .started, .signal(SIGTERM), .lockLost, does: gracePeriod),
-            Row(.plain, .exit(0, leaving: .work), .lockLost, does: gracePeriod),
-            Row(.plain, .exit(0, leaving: .daemons), .lockLost, does: []),
-            Row(.leader, .exit(0), .checked(.work), .lockLost, does: []),
-            Row(.plain, .started, .lockLost, .checked(.work), after: grace - .milliseconds(1), does: []),
-            Row(.plain, .started, .lockLost, .checked(.work), after: grace, does: [.killAll]),
+            Row(.plain, .started, .loss, does: gracePeriod),
+            Row(.plain, .started, .signal(SIGTERM), .loss, does: gracePeriod),
+            Row(.plain, .exit(0, leaving: .work), .loss, does: gracePeriod),
+            Row(.plain, .exit(0, leaving: .daemons), .loss, does: []),
+            Row(.leader, .exit(0), .checked(.work), .loss, does: []),
+            Row(.plain, .started, .loss, .checked(.work), after: grace - .milliseconds(1), does: []),
+            Row(.plain, .started, .loss, .checked(.work), after: grace, does: [.killAll]),
             Row(
-                .plain, .started, .lockLost, .exit(0), .checked(.work), after: grace * 2,
+                .plain, .started, .loss, .exit(0), .checked(.work), after: grace * 2,
                 does: [.killAll, .report(.gracePeriod)]),
-            Row(.plain, .started, .outOfTime, does: [.killAll]),
-            Row(.plain, .started, .outOfTime, .checked(.work), does: [.killAll]),
+            Row(.plain, .started, .lockLost(expiry: start + grace * 2), does: gracePeriod),
+            Row(
+                .plain, .started, .lockLost(expiry: start + grace / 2),
+                does: [.terminateAll, .check(at: start + grace / 2)]),
+            Row(.plain, .started, .expiry, does: [.killAll]),
+            Row(.leader, .exit(0, leaving: .work), .expiry, does: [.killAll]),
+            Row(.plain, .started, .expiry, .checked(.work), does: [.killAll]),
         ])
     func loss(row: Row) throws { try row.check() }
 
@@ -175,7 +183,7 @@ struct SupervisorTests {
         "A delay is reported once",
         arguments: [
             ([.signal(SIGTERM)], .commandStopping), ([.exit(0)], .descendantsWorking),
-            ([.signal(SIGTERM), .exit(0)], .descendantsStopping), ([.lockLost, .exit(0)], .gracePeriod),
+            ([.signal(SIGTERM), .exit(0)], .descendantsStopping), ([.loss, .exit(0)], .gracePeriod),
         ] as [([Supervisor.Event], Supervisor.Delay)])
     func notices(events: [Supervisor.Event], delay: Supervisor.Delay) {
         var supervisor = Supervisor(.plain, after: [.started] + events)
@@ -189,7 +197,7 @@ struct SupervisorTests {
         "Only a leader waits for a process that survives SIGKILL",
         arguments: [Supervisor.Rules.plain, .releaseAtExit, .leader])
     func unkillable(rules: Supervisor.Rules) {
-        var supervisor = Supervisor(rules, after: [.started, .lockLost, .exit(0)])
+        var supervisor = Supervisor(rules, after: [.started, .loss, .exit(0)])
         _ = supervisor.handle(.checked(.daemons), at: start + grace)
         #expect(supervisor.verdict == nil)
         _ = supervisor.handle(.checked(.daemons), at: start + grace + Supervisor.killTimeout)
@@ -212,7 +220,7 @@ struct SupervisorTests {
             End(.recorded, .exit(0, leaving: .work), .signal(SIGWINCH), is: .succeeded),
             End(.plain, .signal(SIGTERM), .exit(0), is: .succeeded),
             End(.plain, .exit(0), .signal(SIGTERM), is: .succeeded),
-            End(.plain, .exit(0), .lockLost, is: .succeeded),
+            End(.plain, .exit(0), .loss, is: .succeeded),
             End(.leader, .exit(0), is: .succeeded),
 
             End(.recorded, .exit(3), is: .failed(exitCode: 3), startsAgain: true),
@@ -221,7 +229,7 @@ struct SupervisorTests {
             End(.recorded, .signal(SIGTERM), .death(SIGKILL), is: .failed(exitCode: 137)),
             End(.recorded, .signal(SIGTERM), .exit(137), is: .failed(exitCode: 137)),
             End(.leader, .exit(3), .checked(.work), is: .failed(exitCode: 3)),
-            End(.leader, .exit(3, leaving: .work), .lockLost, is: .failed(exitCode: 3)),
+            End(.leader, .exit(3, leaving: .work), .loss, is: .failed(exitCode: 3)),
 
             End(.plain, .signal(SIGTERM), .death(SIGTERM), is: .interrupted(.signal(SIGTERM))),
             End(.plain, .death(SIGTERM), .signal(SIGTERM), is: .interrupted(.signal(SIGTERM))),
@@ -237,11 +245,11 @@ struct SupervisorTests {
             End(.plain, .exit(0, leaving: .work), .signal(SIGUSR1), is: .cutShort(.signal(SIGUSR1))),
             End(.leader, .signal(SIGHUP), .exit(0), .checked(.daemons), is: .cutShort(.code(143))),
 
-            End(.recorded, .lockLost, .exit(0), is: .lost, startsAgain: true),
-            End(.recorded, .outOfTime, .death(SIGKILL), is: .lost, startsAgain: true),
-            End(.leader, .signal(SIGHUP), .lockLost, .death(SIGTERM), is: .lost, startsAgain: true),
-            End(.leader, .lockLost, .exit(0), .checked(.nothing), .signal(SIGHUP), is: .lost, startsAgain: true),
-            End(.leader, .lockLost, .signal(SIGTERM), .exit(0), is: .lost),
+            End(.recorded, .loss, .exit(0), is: .lost, startsAgain: true),
+            End(.recorded, .expiry, .death(SIGKILL), is: .lost, startsAgain: true),
+            End(.leader, .signal(SIGHUP), .loss, .death(SIGTERM), is: .lost, startsAgain: true),
+            End(.leader, .loss, .exit(0), .checked(.nothing), .signal(SIGHUP), is: .lost, startsAgain: true),
+            End(.leader, .loss, .signal(SIGTERM), .exit(0), is: .lost),
         ])
     func verdict(end: End) {
         let supervisor = Supervisor(end.rules, after: [.started] + end.events + [.checked(.nothing)])
@@ -251,7 +259,7 @@ struct SupervisorTests {
 
     @Test("A process that outlives SIGKILL is a survivor", arguments: [Supervisor.Remains.work, .nothing])
     func survivors(remains: Supervisor.Remains) {
-        var supervisor = Supervisor(.recorded, after: [.started, .lockLost, .exit(0, leaving: .work)])
+        var supervisor = Supervisor(.recorded, after: [.started, .loss, .exit(0, leaving: .work)])
         // This program was paused, so the first SIGKILL is late.
         _ = supervisor.handle(.checked(.work), at: start + grace * 2)
         #expect(supervisor.verdict == nil)
@@ -293,7 +301,7 @@ struct SupervisorTests {
 
     @Test("The workers of a leader that is stopping do not outlast a lost lock")
     func lossDuringStop() throws {
-        try Row(.leader, .started, .signal(SIGTERM), .exit(0, leaving: .work), .lockLost, does: Self.gracePeriod)
+        try Row(.leader, .started, .signal(SIGTERM), .exit(0, leaving: .work), .loss, does: Self.gracePeriod)
             .check()
     }
 }
