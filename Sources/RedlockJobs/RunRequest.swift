@@ -25,6 +25,9 @@ package struct RunRequest: Sendable {
     /// The time at which this process started scheduling the job; nil if the process was started for this one run, for
     /// example by cron.
     package var scheduledSince: Int64?
+    package var patience = Patience.oneAttempt
+    /// The number of waits for the lock in a row after which no other process was found working on the run.
+    var fruitlessLooks: Int64 = 0
 
     /// Creates a request for a run.
     ///
@@ -89,7 +92,7 @@ package struct RunRequest: Sendable {
         return .begin(attempt: 1)
     }
 
-    package func delay(after failure: RunAttempt) -> Int64 {
+    func delay(after failure: RunAttempt) -> Int64 {
         min(retryDelay << min(failure.number - 1, 20), max(Self.longestDelay, retryDelay))
     }
 

@@ -1,5 +1,4 @@
 internal import RedlockCore
-internal import RedlockIO
 package import RedlockJobs
 
 /// The validated arguments of a job, from `once`, `runOnSchedule` or the `redlock` command.
@@ -9,7 +8,7 @@ package struct JobRequest: Sendable {
     let key: [UInt8]
     let ttl: Duration
     let timeLimit: Duration?
-    var rules: RunRequest
+    package var rules: RunRequest
     /// The job's schedule, if any. Used to switch to a newer run when the requested run is superseded.
     private let timetable: Timetable?
 
@@ -54,21 +53,6 @@ package struct JobRequest: Sendable {
     /// Whether this process should report `runSkipped` if it misses the run. False only if the run was already due
     /// before this process called `runOnSchedule`.
     var isResponsible: Bool { (rules.scheduledSince ?? .min) <= (rules.run.times?.last ?? .max) }
-
-    /// The time until the next scheduled run supersedes this run, by the local wall clock; nil for a named run or a
-    /// rerun.
-    package var timeUntilNextRun: Duration? {
-        guard let next = rules.run.times?.next, !rules.isRerun else { return nil }
-        return .milliseconds(max(next - WallClock.microseconds / 1_000, 0))
-    }
-
-    /// Returns the backoff before the next attempt; nil if no attempts are left, or if the next run is due before the
-    /// backoff ends.
-    package func delay(after failure: RunAttempt, at now: Int64) -> Duration? {
-        let delay = rules.delay(after: failure)
-        guard failure.number < rules.attempts, now + delay < (rules.run.times?.next ?? .max) else { return nil }
-        return .milliseconds(delay)
-    }
 
     /// Switches the request to the latest due run, if a newer run has become due. A rerun never switches.
     ///

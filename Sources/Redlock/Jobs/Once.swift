@@ -51,8 +51,7 @@ extension Redlock {
         var request = try JobRequest(
             resource.lockResource, run: run, ttl: ttl, retention: retention, isRerun: rerun, policy: policy,
             configuration: configuration)
-        let deadline = self.deadline(after: wait)
-        switch try await beginRun(&request, kind: kind, until: deadline) {
+        switch try await beginRun(&request, kind: kind, waitingUpTo: wait) {
         case .begun(let attempt, let holder):
             return try await work(on: attempt, as: holder, timeLimit: policy.timeLimit, isolation: isolation, body)
                 .result.get()

@@ -16,7 +16,10 @@ extension Redlock {
     ///
     /// If the run has already succeeded, the function returns without waiting for the job's lock. Otherwise it acquires
     /// the lock. If the previous attempt failed, it also waits for the retry delay.
-    package func beginRun<Held>(_ request: inout JobRequest, kind: LockKind<Held>, until deadline: Instant) async throws
+    ///
+    /// - Parameter wait: The limit of each wait for the lock.
+    package func beginRun<Held>(_ request: inout JobRequest, kind: LockKind<Held>, waitingUpTo wait: Duration)
+        async throws
         -> RunStart<Held>
     {
         guard kind.isExclusive else {
@@ -27,7 +30,7 @@ extension Redlock {
         while true {
             if let success = await success(of: request) { return .declined(.done(success)) }
             do {
-                let start: RunStart<Held> = try await decideUnderLock(&request, until: deadline)
+                let start: RunStart<Held> = try await decideUnderLock(&request, waitingUpTo: wait)
                 guard case .declined(.backingOff(let milliseconds)) = start else { return start }
                 var event = Event(kind: .runDelayed)
                 event.resource = request.resource
@@ -44,9 +47,11 @@ extension Redlock {
         }
     }
 
-    private func decideUnderLock<Held>(_ request: inout JobRequest, until deadline: Instant) async throws -> RunStart<
-        Held
-    > {
+    private func decideUnderLock<Held>(_ request: inout JobRequest, waitingUpTo wait: Duration) async throws
+        -> RunStart<Held>
+    {
+        let limit = request.rules.lockWait(upTo: Nanoseconds(wait), at: driver.clock.wallMilliseconds)
+        let deadline = deadline(after: Duration(limit))
         let wanted = request
         while true {
             let lease = try await acquire(

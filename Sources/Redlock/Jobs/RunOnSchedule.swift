@@ -49,25 +49,29 @@ extension Redlock {
             resource.lockResource, run: timetable.run(at: start), of: timetable, ttl: ttl,
             policy: policy, configuration: configuration)
         request.rules.scheduledSince = start
+        request.rules.patience = .endless
         try await PacedTask.run(on: driver.loop.time, isolation: isolation) {
             while true {
-                guard try await settleRun(&request, kind: kind, isolation: isolation, body) else { continue }
-                try await waitForRun(after: request)
-                request.rules.run = try timetable.run(at: driver.clock.wallMilliseconds).run
+                if let setback = try await attemptRun(&request, kind: kind, isolation: isolation, body),
+                    case .retry(let delay) = request.rules.nextStep(after: setback, at: driver.clock.wallMilliseconds)
+                {
+                    await Sleep(until: driver.clock.now() + .milliseconds(delay)).wait(on: driver)
+                } else {
+                    try await waitForRun(after: request)
+                    request.rules.run = try timetable.run(at: driver.clock.wallMilliseconds).run
+                }
             }
         }
     }
 
-    /// Tries once to perform the scheduled run that is due, if any. Returns false if this process must try again.
-    private func settleRun<Held>(
+    /// Tries once to perform the scheduled run that is due, if any. Returns nil if nothing is left to do for that run.
+    private func attemptRun<Held>(
         _ request: inout JobRequest, kind: LockKind<Held>, isolation: isolated (any Actor)?,
         _ body: (JobRun<Held>) async throws -> Void
-    ) async throws -> Bool {
+    ) async throws -> RunRequest.Setback? {
         do {
-            guard case .begun(let attempt, let holder) = try await beginRun(&request, kind: kind, until: .distantFuture)
-            else {
-                return true
-            }
+            let start = try await beginRun(&request, kind: kind, waitingUpTo: Duration(.forever))
+            guard case .begun(let attempt, let holder) = start else { return nil }
             let nextRun = attempt.run.times?.next ?? .max
             let timer = holder.lease.driver.warnIfBodyRuns(
                 under: holder.lease.session,
@@ -79,7 +83,7 @@ extension Redlock {
                 defer { PacedTask.current?.setInUserCode(false) }
                 try await body(run)
             }
-            return end.outcome == .succeeded
+            return end.outcome == .succeeded ? nil : .failed(attempt)
         } catch let error as RedlockError where error.code == .unavailable {
             var event = Event(kind: .runFailed)
             event.resource = request.resource
@@ -88,8 +92,7 @@ extension Redlock {
             event.reason = error.message
             event.votes = error.votes
             driver.observe(event)
-            await Sleep(until: driver.clock.now() + .milliseconds(request.rules.retryDelay)).wait(on: driver)
-            return false
+            return .notAcquired()
         }
     }
 

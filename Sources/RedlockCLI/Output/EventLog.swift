@@ -30,6 +30,8 @@ struct EventLog: Sendable {
     private let isLost = Locked(false)
     /// Identifies the most recently printed job failure by its lease ID, to avoid printing the same failure twice.
     private let lastFailure = Locked<String?>(nil)
+    /// The attempt of another process that was last named as the reason for waiting.
+    private let lastAwaited = Locked<JobStatus.Attempt?>(nil)
     private let renewals = Locked(RenewalNotice())
 
     /// Creates a log. Pass `isEndless` if the program waits for the lock indefinitely (`--forever`).
@@ -165,6 +167,11 @@ extension EventLog {
             guard wait.withLock({ $0.generation == generation }) else { return }
             waiting(for: holder?.resource ?? resource, reason: holder.map { "it is held by \($0.name)" } ?? text)
         }
+    }
+
+    /// Says, once for each attempt, that this process is waiting for another one's attempt at the same run.
+    func waiting(for job: Resource, behind attempt: JobStatus.Attempt) {
+        if lastAwaited.withLock({ exchange(&$0, with: attempt) }) != attempt { waiting(for: job, reason: "\(attempt)") }
     }
 
     private func waiting(for resource: Resource, reason: String) {

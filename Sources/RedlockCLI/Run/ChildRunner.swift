@@ -7,9 +7,6 @@ import RedlockPlatform
 /// and performs the actions that the supervisor returns.
 @MainThread
 final class ChildRunner {
-    /// Thrown if the lease expires just before the command would start.
-    struct LeaseExpired: Error {}
-
     /// The environment variable with the command's fencing token.
     static let fencingVariable = "REDLOCK_FENCING_TOKEN"
     /// The shortest and longest interval between checks for processes that outlive the child process. The interval
@@ -49,18 +46,24 @@ final class ChildRunner {
         supervisor = Supervisor(options.rules)
     }
 
-    func prepareNextRun() { supervisor = Supervisor(options.rules) }
+    /// Starts afresh for another run of the command. A request to stop that has arrived meanwhile still applies.
+    func prepareNextRun() {
+        if supervisor.stopRequest == nil { supervisor = Supervisor(options.rules) }
+    }
 
     /// Starts the command, stops it if the lease is lost, and waits for the supervisor's ``Verdict``.
     ///
     /// - Parameter environment: Environment variables for the command, in addition to the inherited ones.
-    /// - Throws: `ChildProcess.SpawnError`; ``LeaseExpired``; `CancellationError` if a signal arrived before the start.
+    /// - Throws: `ChildProcess.SpawnError`; `CancellationError` if a signal arrived before the start; `RedlockError`
+    ///   with the code `expired` if the lease ended before the start.
     func run(under lease: Lease, environment: [[UInt8]]) async throws -> End {
         // Handle pending signals first: a signal that arrived while the lock was being acquired is meant for `redlock`,
         // not for the command.
         MainLoop.shared.takePendingSignals()
         guard supervisor.stopRequest == nil else { throw CancellationError() }
-        guard lease.isValid else { throw LeaseExpired() }
+        guard lease.isValid else {
+            throw RedlockError(.expired, "the lease ended before the command could start", resource: lease.resource)
+        }
         let command = try start(under: lease, environment: environment)
         let tether = cprocess_tether(command.id)
         let watch = MainThread.start { await self.watch(lease) }

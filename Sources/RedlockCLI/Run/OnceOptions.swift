@@ -18,8 +18,8 @@ struct OnceOptions: Sendable {
     /// Whether a skipped run exits with 0 (`--once-ok`). That covers a run that is already done or past its starting
     /// deadline, a run whose successor is due, and a scheduled run that another process is working on.
     let succeedsIfSkipped: Bool
-    /// Whether to keep waiting, with no time limit, while another process is working on the same run.
-    let awaitsOtherAttempts: Bool
+    /// Whether `--wait` or `--nonblock` is given.
+    private let limitsWait: Bool
 
     /// The names of the options that identify the run. At most one of them may be given.
     static let names = ["once", "every", "schedule"]
@@ -64,7 +64,7 @@ struct OnceOptions: Sendable {
         retention = try arguments.time("once-for", JobPolicy.timeLimits)
         isRerun = arguments.has("rerun")
         succeedsIfSkipped = arguments.has("once-ok")
-        awaitsOtherAttempts = name == "once" && !["wait", "nonblock"].contains(where: arguments.has)
+        limitsWait = ["wait", "nonblock"].contains(where: arguments.has)
         if arguments.has("attempts") {
             policy.attempts = try arguments.number("attempts", JobPolicy.attemptLimits, otherwise: 1)
         }
@@ -72,7 +72,14 @@ struct OnceOptions: Sendable {
         policy.startingDeadline = try arguments.time("starting-deadline", JobPolicy.timeLimits)
     }
 
-    var allowsRetries: Bool { timetable != nil && !isRerun }
+    /// For how long this process stays with its run. A scheduled run is retried. With `--once` or `--rerun` there is only
+    /// one attempt, because the caller is waiting for the result.
+    ///
+    /// - Parameter awaitsOtherAttempts: Whether `--once` may wait without a limit while its run is in progress elsewhere.
+    func patience(awaitsOtherAttempts: Bool) -> RunRequest.Patience {
+        if timetable != nil { return isRerun ? .oneAttempt : .untilNextRun }
+        return awaitsOtherAttempts && !limitsWait ? .whileRunningElsewhere : .oneAttempt
+    }
 
     /// A warning that this process started long after the due time of `--schedule`; nil if it started on time. A late
     /// start suggests that the scheduler uses a different time zone.

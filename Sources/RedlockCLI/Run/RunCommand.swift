@@ -89,7 +89,7 @@ struct RunCommand {
             do {
                 let end = try await execute(under: lease)
                 return .ran(end, await release(lease, after: end.verdict))
-            } catch is ChildRunner.LeaseExpired {
+            } catch RedlockError.expired {
                 try await redlock.giveUp(lease, until: deadline)
             } catch {
                 await lease.release()

@@ -125,7 +125,7 @@ struct OnceTests {
     @Test(
         "By default, a named run waits for as long as it is under way elsewhere",
         .slowInCI("it outlasts the default wait"))
-    func migration() async throws {
+    func namedElsewhere() async throws {
         let cluster = try await startCluster(nodes: 1)
         let first = try cluster.start("exec $RUN --once v1 r -- sh -c 'echo begins; read x'")
         await first.skip(to: "begins")
@@ -164,7 +164,7 @@ struct OnceTests {
         try await cluster.expect("$RUN \(job)", exits: 77)
     }
 
-    @Test("One machine retries a scheduled run for as long as its wait lasts")
+    @Test("One machine retries a scheduled run, however short its wait for the lock is")
     func retries() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = "</dev/null $RUN --every 366d --retry-delay 1ms"
@@ -172,7 +172,15 @@ struct OnceTests {
             "echo work | $RUN --every 366d d -- sh -c '! read x'", exits: 1, saying: "standard input")
         try await cluster.expect("\(job) --wait 1h a -- sh -c '[ $REDLOCK_ATTEMPT = 3 ]'")
         try await cluster.expect("\(job) --wait 1h b -- false", exits: 1, saying: "attempt 7", "no attempts left")
-        try await cluster.expect("\(job) -n c -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]'", exits: 1)
+        try await cluster.expect("\(job) -n c -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]'")
+        try await cluster.expect("\(job) --wait 1s e -- sh -c '[ $REDLOCK_ATTEMPT = 2 ] || ! sleep 2'")
+    }
+
+    @Test("A --rerun that fails does not start again by itself")
+    func failedRerun() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = "timeout 60 $RUN --every 366d --retry-delay 1ms --rerun r -- sh -c 'echo ran; exit 9' </dev/null"
+        #expect(try await cluster.expect(job, exits: 9).count { $0 == "ran" } == 1)
     }
 
     @Test(
