@@ -82,9 +82,10 @@ struct OnceOptions: Sendable {
     }
 
     /// A warning that this process started long after the due time of `--schedule`; nil if it started on time. A late
-    /// start suggests that the scheduler uses a different time zone.
+    /// start suggests that the scheduler uses a different time zone, unless `--starting-deadline` expects a delay.
     var lateStartWarning: String? {
-        guard case .cron(_, let zone) = timetable, let due = run.dueTime, !isRerun else { return nil }
+        guard case .cron(_, let zone) = timetable, let due = run.dueTime, !isRerun, policy.startingDeadline == nil
+        else { return nil }
         let delay = startTime - due
         guard delay > Self.usualDelay else { return nil }
         let minutes = delay.components.seconds / 60
@@ -97,7 +98,8 @@ struct OnceOptions: Sendable {
     /// already done. Under cron, the message would cause a needless mail.
     func looksManual(after success: RunAttempt) -> Bool {
         let age = startTime - Redlock.Timestamp(millisecondsSince1970: success.endedAt ?? success.startedAt)
-        return age > Self.usualSpread || lateStartWarning != nil || Console.errorsAreWatched
+        let spread = max(Self.usualSpread, policy.startingDeadline ?? .zero)
+        return age > spread || lateStartWarning != nil || Console.errorsAreWatched
     }
 
     private static func checkCombinations(_ arguments: Arguments) throws(UsageError) {

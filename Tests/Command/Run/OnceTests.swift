@@ -270,6 +270,8 @@ struct OnceTests {
         let job = #"TZ=UTC $RUN --schedule "$(TZ=Asia/Tokyo date '+%M %H') * * *""#
         try await cluster.expect("\(job) a -- true", saying: "started 15 h", "--time-zone")
         #expect(try await cluster.expect("\(job) --time-zone Asia/Tokyo b -- true").isEmpty)
+        let delayed = "\(job) --starting-deadline 20h --once-ok e -- true"
+        #expect(try await cluster.expect("\(delayed) && \(delayed)").isEmpty)
         try await cluster.expect("\(job) --starting-deadline 1h c -- false", exits: 77, saying: "was skipped")
         try await cluster.expect("$R status $LOOK c", exits: 1, saying: "last skipped")
         try await cluster.expect("\(job) --time-zone UTC+9 d -- true", exits: 64)
