@@ -4,6 +4,7 @@ let (payer, payee, vault) = (1, 2, Vault())
 
 func charge() async throws {}
 func migrate() async throws {}
+func mailAllCustomers() async throws {}
 func plan(_ token: Int64) async throws {}
 func report(named name: String = "") async throws {}
 func transfer() async throws {}

@@ -10,7 +10,7 @@ extension Redlock {
         ///
         /// With nil, the default, the limit depends on the kind of run:
         /// - A scheduled run gets seven attempts, like a Kubernetes Job. Retries stop when the next run is due.
-        /// - A named run has no limit, so that a failed migration can run again after a fix is deployed.
+        /// - A named run has no limit, so that a failed task can run again after a fix is deployed.
         public var attempts: Int?
         /// The delay after the first failure: 1 ms to 366 days. Default 10 s. It doubles with each further failure, up
         /// to 6 minutes.

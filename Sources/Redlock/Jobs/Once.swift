@@ -5,8 +5,13 @@ extension Redlock {
     /// Runs `body` under the job's lock, unless this run has succeeded already, in any process.
     ///
     /// ```swift
-    /// try await redlock.once("migration", run: "v42", waitingUpTo: .seconds(600)) { _ in try await migrate() }
+    /// try await redlock.once("announcement", run: "new-prices-2027", waitingUpTo: .seconds(600)) { _ in
+    ///     try await mailAllCustomers()
+    /// }
     /// ```
+    ///
+    /// Use `withLock` instead for a task that keeps its own record, such as a database migration. The record of `once`
+    /// would outlive a rollback.
     ///
     /// The job's name is also the name of its lock, so runs of the job exclude each other and any plain lock with that
     /// name.

@@ -36,7 +36,9 @@ struct OnceOptions: Sendable {
         .init("every", value: .text("PERIOD"), help: "run once per period (UTC, optional offset): 15m, 1d+3h"),
         .init(
             "once", value: .text("NAME"),
-            help: "run once per NAME, such as a version; by default, wait while the run is in progress elsewhere"),
+            help:
+                "run once per NAME (not for migrations, which need only the lock); by default, wait while the run is in progress elsewhere"
+        ),
         .init("once-for", value: .text("TIME"), help: "how long to remember older runs (with --once: forever)"),
         .init("rerun", help: "run now, even if the run is done or has no attempts left"),
         .init("once-ok", help: "exit with 0 if this run is done, skipped or (with a schedule) in progress elsewhere"),
