@@ -51,10 +51,13 @@ package struct RunAttempt: Hashable, Sendable {
 
     package func isSuccess(of run: Run) -> Bool { outcome == .succeeded && self.run.name == run.name }
 
+    /// The reason that is stored for an attempt whose lease ended before it recorded an outcome.
+    package static let unknownOutcome = "outcome unknown: the process died, or could not record whether it succeeded"
+
     /// The attempt as seen after its lease has ended: an attempt without a recorded outcome is treated as failed.
     package var afterLease: RunAttempt {
         var attempt = self
-        attempt.outcome = outcome ?? .failed(reason: "the process died or lost the lock before recording an outcome")
+        attempt.outcome = outcome ?? .failed(reason: Self.unknownOutcome)
         return attempt
     }
 }

@@ -433,10 +433,7 @@ extension Driver {
         case .lost(let session, let loss), .foundGone(let session, let loss):
             guard let recipient = callers[session] else { return }
             recipient.lease?.withLock { $0.mayHaveLostKeys = !loss.reason.leavesKeysIntact }
-            recipient.lease?.recordLoss(
-                RedlockError(
-                    loss.reason == .shutDown ? .shutDown : .lost, loss.message, resource: recipient.resource,
-                    votes: votes(loss.votes, after: loss.pause)))
+            recipient.lease?.recordLoss(loss.error(of: recipient.resource, votes: votes(loss.votes, after: loss.pause)))
         case .stepsDown(let session):
             guard let recipient = callers[session] else { return }
             recipient.lease?.stepDown(

@@ -73,9 +73,13 @@ extension [Vote] {
     fileprivate var summary: String {
         let failed = filter { if case .failed = $0 { true } else { false } }
         guard !failed.isEmpty else { return "too few nodes confirmed it" }
-        let state = failed.allSatisfy(\.isQuarantined) ? "in quarantine" : "unavailable"
+        func verb(_ count: Int) -> String { count == 1 ? "is" : "are" }
+        let quarantined = failed.count(where: \.isQuarantined)
+        let state = quarantined == failed.count ? "in quarantine" : "unavailable"
         guard count > 1 else { return "the node is \(state)" }
-        return "\(failed.count) of \(count) nodes \(failed.count == 1 ? "is" : "are") \(state)"
+        let others = quarantined == failed.count ? 0 : quarantined
+        let first = "\(failed.count - others) of \(count) nodes \(verb(failed.count - others)) \(state)"
+        return others == 0 ? first : "\(first), and \(others) \(verb(others)) in quarantine"
     }
 }
 
@@ -106,7 +110,16 @@ extension ExtensionRefusal.Reason {
 }
 
 extension Loss {
+    func error(of resource: Resource, votes: [NodeVote]) -> RedlockError {
+        guard reason == .maximumHold else {
+            return RedlockError(reason == .shutDown ? .shutDown : .lost, message, resource: resource, votes: votes)
+        }
+        // The holder has asked for this end, so do not call the lock lost.
+        return RedlockError(.lost, namingLock: "lock '\(resource)': \(message)", resource: resource, votes: votes)
+    }
+
     var message: String {
+        let reason = reason == .taken && followsDataLoss ? .notReclaimed : reason
         let blamesNodes = reason == .notExtended && pause == nil
         let text = blamesNodes ? "\(reason.message): \(votes.summary)" : reason.message
         return text.adding(clockGain: clockGain).adding(pause: pause)

@@ -50,11 +50,14 @@ package struct JobHolder<Held: Lease>: Sendable {
 
     /// Stores and reports the outcome of the attempt, and releases the lock.
     ///
-    /// - Throws: `notRecorded` if no quorum stored the success, or else `lost` if the lock was lost and another holder
-    ///   may have run concurrently. Nothing is thrown unless `outcome` is `.succeeded`.
-    package consuming func finish(_ outcome: RunAttempt.Outcome) async throws(RedlockError) {
+    /// - Parameter onRetry: Called with the nodes' votes before each retry of the write.
+    /// - Throws: Only if `outcome` is `.succeeded`: `notRecorded` if no quorum stored the success, or else `lost` if the
+    ///   lock was lost.
+    package consuming func finish(_ outcome: RunAttempt.Outcome, onRetry: ([NodeVote]) -> Void = { _ in })
+        async throws(RedlockError)
+    {
         let attempt = machine.finish(outcome, at: clock.wallMilliseconds)
-        let votes = await store(outcome)
+        let votes = await store(outcome, onRetry: onRetry)
         var failure: RedlockError?
         if outcome == .succeeded, let votes {
             let message =
@@ -72,13 +75,14 @@ package struct JobHolder<Held: Lease>: Sendable {
     ///
     /// Only the write of `.succeeded` is retried, because a missing outcome already counts as a failed attempt.
     /// Retries continue for one TTL, and after that until the lease is invalid or the caller is asked to stop.
-    private mutating func store(_ outcome: RunAttempt.Outcome) async -> [Vote]? {
+    private mutating func store(_ outcome: RunAttempt.Outcome, onRetry: ([NodeVote]) -> Void) async -> [Vote]? {
         let earliestEnd = clock.now() + lease.ttl
         while case .retry(let votes) = await askNodes() {
             let hasTime = clock.now() < earliestEnd || lease.isValid && !WaitScope.isInterrupted
             // Stop retrying if a shutdown has begun to release the lease. The shutdown closes the connections next, so
             // further retries could not reach the nodes.
             guard outcome == .succeeded, hasTime, !lease.state.releaseBegun else { return votes }
+            onRetry(lease.driver.votes(votes))
             await backOff()
         }
         return nil

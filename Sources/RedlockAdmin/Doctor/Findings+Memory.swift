@@ -8,10 +8,12 @@ extension NodeFindings {
         guard server.mode != .sentinel, !server.persistence.isDurable, server.notReady == nil else {
             return []
         }
+        let seen =
+            server.persistence.keepsLog == false ? "the server has no AOF" : "durable persistence could not be verified"
         guard !expected.policy.quarantines else {
             return [
                 Finding(
-                    .note, code: .forgetsRuns, seen: "durable persistence could not be verified",
+                    .note, code: .forgetsRuns, seen: seen,
                     risk:
                         "A crash can lose a job's record. A run that has succeeded can then run again.",
                     change:
@@ -22,7 +24,7 @@ extension NodeFindings {
         return [
             Finding(
                 .warning, code: .notDurable,
-                seen: "durable persistence could not be verified, and the quarantine is off",
+                seen: "\(seen), and the quarantine is off",
                 risk:
                     "After a restart, the server can grant locks that other clients still hold, and a job that has succeeded can run again.",
                 change:

@@ -70,9 +70,7 @@ enum StatusCommand {
 
         /// Describes the runs of the resource's job; nil if there is nothing to report.
         private func runs(of status: LockStatus) -> String? {
-            guard let job = jobs[status.resource], job != nil || status.state == .free && statuses.count == 1 else {
-                return nil
-            }
+            guard let job = jobs[status.resource], job != nil else { return nil }
             return job.lines.map { "'\(status.resource)' \($0)" }.joined(separator: "\n")
         }
 
@@ -119,7 +117,9 @@ enum StatusCommand {
             // Ignore a success dated far in the future: that date comes from a wrong clock, and must not suppress the
             // alert.
             if let success = job?.lastSuccess, (.zero - age...age).contains(success.age) { continue }
-            Console.complain("redlock status: '\(name)' has not succeeded in the last \(age.argument)")
+            let cause =
+                job == nil ? ": it never ran with --schedule, --every or --once, or the nodes have lost its record" : ""
+            Console.complain("redlock status: '\(name)' has not succeeded in the last \(age.argument)\(cause)")
             code = ExitCode.warnings
         }
         return code

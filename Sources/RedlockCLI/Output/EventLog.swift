@@ -1,6 +1,7 @@
 import Redlock
 import RedlockAdmin
 import RedlockCommandSupport
+import RedlockJobs
 import RedlockPlatform
 
 /// Prints events to standard error, one per line, as text or as JSON.
@@ -107,9 +108,9 @@ struct EventLog: Sendable {
             // failure again. The next holder may be this same process.
             guard lastFailure.withLock({ exchange(&$0, with: event.lease) }) != event.lease else { return }
             let end = event.code == .attemptsExhausted ? "; no attempts left" : ""
+            let attempt = "attempt \(event.runAttempt ?? 1) of run '\((event.run ?? "").excerpt())'"
             Console.complain(
-                "redlock: attempt \(event.runAttempt ?? 1) of run '\((event.run ?? "").excerpt())' failed: \(reason)\(end)"
-            )
+                "redlock: \(attempt)\(reason == RunAttempt.unknownOutcome ? "" : " failed"): \(reason)\(end)")
         case .runDelayed:
             Console.complain(
                 "redlock: the previous attempt failed; retrying in \(LockStatus.seconds(event.retryIn ?? .zero))")
@@ -213,6 +214,16 @@ extension EventLog {
             case .gracePeriod: "waiting for these processes to stop\(list)"
             }
         warning(message, event: "waitingForDescendants")
+    }
+
+    /// Says why the completion of the command is not recorded yet, and what ends the wait.
+    func waitingToRecord(votes: [NodeVote]) {
+        let isFull = votes.contains { $0.detail?.hasPrefix("OOM") == true }
+        let cure = isFull ? "Redis is out of memory: free some, or raise maxmemory. " : ""
+        warning(
+            "the command has ended; waiting for the nodes to record its completion\(votes.failuresText). \(cure)"
+                + "Until then, `redlock status` shows it as running. SIGTERM ends this wait, and it may then run again",
+            event: "waiting")
     }
 
     /// Returns advice for the user on how to fix an error; empty if there is none.

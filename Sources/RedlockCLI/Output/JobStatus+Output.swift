@@ -1,21 +1,18 @@
 import Redlock
 import RedlockAdmin
 import RedlockCommandSupport
+import RedlockJobs
 
 // Formats the status of a job as text and as JSON. A nil status means that the resource has no job record.
 
 extension JobStatus? {
     var lines: [String] {
-        guard let job = self else {
-            return [
-                "no job record: the job never ran with --schedule, --every or --once, or the nodes have lost its record"
-            ]
-        }
+        guard let job = self else { return [] }
         let lines = [
             "running now:  \(job.running?.description ?? "no")",
             job.interrupted.map { "interrupted:  \($0)" },
             "last success: \(job.lastSuccess?.description ?? "never")",
-            "last failure: \(job.lastFailure?.description ?? "never")",
+            "\(job.lastFailure?.isOutcomeUnknown == true ? "not recorded" : "last failure"): \(job.lastFailure?.description ?? "never")",
             job.hasNoAttemptLeft ? "no attempts left for that run; use --rerun to try again" : nil,
             job.lastSkipped.map { "last skipped: run \($0)" },
         ]
@@ -43,6 +40,7 @@ extension JobStatus {
         return switch latest {
         case running: "is running: \(latest)"
         case interrupted: "is not running; it was interrupted: \(latest)"
+        case lastFailure where latest.isOutcomeUnknown: "is not running; its outcome is unknown: \(latest)"
         case lastFailure:
             "is not running; it failed\(hasNoAttemptLeft ? " with no attempts left" : ""): \(latest)"
         default: "is not running; it succeeded: \(latest)"
@@ -51,6 +49,8 @@ extension JobStatus {
 }
 
 extension JobStatus.Attempt {
+    fileprivate var isOutcomeUnknown: Bool { failure == RunAttempt.unknownOutcome }
+
     /// The time since the attempt ended, measured with this machine's wall clock.
     var age: Duration { Redlock.Timestamp.now - startTime - (duration ?? .zero) }
 

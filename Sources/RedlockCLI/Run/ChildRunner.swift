@@ -85,8 +85,10 @@ final class ChildRunner {
         conditions.errors = .inherited
         conditions.family = .ownGroup
         conditions.environment = environment
-        // Do not pass on an inherited fencing token, because it belongs to a different lock.
-        conditions.withoutVariables = [Self.fencingVariable]
+        // Do not pass on the inherited variables that describe the lock of an outer `redlock run`.
+        conditions.withoutVariables = [
+            Self.fencingVariable, RunCommand.permitVariable, RunCommand.runVariable, RunCommand.attemptVariable,
+        ]
         conditions.signals = RedlockCommand.start.inherited
         conditions.deathSignal = SIGKILL
         let descendants = try Descendants { pipe in

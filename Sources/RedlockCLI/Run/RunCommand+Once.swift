@@ -11,7 +11,7 @@ import RedlockPlatform
 extension RunCommand {
     /// The environment variables with the name of the run and the number of the attempt.
     nonisolated static let runVariable = "REDLOCK_RUN"
-    private static let attemptVariable = "REDLOCK_ATTEMPT"
+    static let attemptVariable = "REDLOCK_ATTEMPT"
 
     /// The end of one attempt, or of one wait for the lock.
     private struct Turn {
@@ -104,10 +104,13 @@ extension RunCommand {
             throw error
         }
         let loss = await holder.lease.lossOrLapse()
-        let watch = end.verdict == .succeeded ? watchRelease(exit: .code(ExitCode.lost)) : nil
+        let votes = Locked<[NodeVote]>([])
+        let watch = end.verdict == .succeeded ? watchRelease(exit: .code(ExitCode.lost), votes: votes) : nil
         defer { watch?.cancel() }
         do {
-            try await holder.finish(end.verdict.outcome(lossReason: loss?.message ?? ""))
+            try await holder.finish(end.verdict.outcome(lossReason: loss?.message ?? "")) { latest in
+                votes.withLock { $0 = latest }
+            }
             return .ran(end, loss)
         } catch {
             return .ran(end, error)

@@ -26,7 +26,7 @@ struct RunCommand {
     /// The environment variable with the resource name. Multiple names are separated by newlines.
     private static let resourceVariable = "REDLOCK_RESOURCE"
     /// The environment variable with the permit number. Set only with `--permits`.
-    private static let permitVariable = "REDLOCK_PERMIT"
+    static let permitVariable = "REDLOCK_PERMIT"
 
     let options: RunOptions
     let redlock: Redlock
@@ -132,14 +132,16 @@ struct RunCommand {
     ///
     /// If the nodes are slow, the task prints a warning. If a signal has also asked this program to stop, the task
     /// terminates the program with status `exit`.
-    func watchRelease(exit: Exit) -> Task<Void, any Error> {
+    ///
+    /// - Parameter votes: The nodes' votes on the last try of the write, if they are known.
+    func watchRelease(exit: Exit, votes: Locked<[NodeVote]> = Locked([])) -> Task<Void, any Error> {
         MainThread.start {
             for round in 0... {
                 await MainThread.sleep(until: .now + EventLog.noticeDelay)
                 try Task.checkCancellation()
                 if runner.supervisor.stopRequest != nil { break }
                 guard round == 0 else { continue }
-                log.warning("the command has ended; waiting for the nodes to record its completion", event: "waiting")
+                log.waitingToRecord(votes: votes.withLock { $0 })
             }
             log.failure(
                 "the command has ended, but too few nodes have recorded its completion: another process may run it again",

@@ -224,6 +224,8 @@ package struct Loss: Hashable, Sendable {
     /// How much more the client's wall clock has advanced than its monotonic clock since the lease was last confirmed
     /// (see ``ClockGain``). Nil if the difference is within the allowed drift.
     package var clockGain: Nanoseconds?
+    /// Whether a node has lost data since the lease was last confirmed, which explains a missing key.
+    package var followsDataLoss = false
 }
 
 extension Loss {

@@ -115,6 +115,10 @@ extension LockSession {
 // MARK: - Keys
 
 extension LockSession {
+    func hasLostDataSinceConfirmation(_ nodes: borrowing Nodes) -> Bool {
+        nodes.all.contains { nodes.hasLostData($0, since: keys.latest.start) }
+    }
+
     /// Updates the set of nodes known to have the lease's key, from a vote on the attempt or on a renewal.
     mutating func updateKeys(with vote: Vote, from node: Int, round: UInt32, effects: inout Effects) {
         guard machine.isHeld else { return }
@@ -196,8 +200,9 @@ extension LockSession {
         if let renewal = machine.lease.renewal, !renewal.tally.declined.isEmpty {
             explanation = LeaseExplanation(renewal)
         }
-        let loss = explanation.loss(
+        var loss = explanation.loss(
             reason, of: machine.lease, votes: votes, confirmedAt: keys.latest.start, at: effects.context)
+        loss.followsDataLoss = hasLostDataSinceConfirmation(effects.nodes)
         let held = effects.now - machine.lease.wonAt
         if reason != .shutDown { effects.report(.lost(id, loss, held: held)) }
         effects.answer(.lost(id, loss))

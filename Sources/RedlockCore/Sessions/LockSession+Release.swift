@@ -45,7 +45,8 @@ extension LockSession {
             if release.unprotected.contains(node) { return .missing }
             return release.hadKey.contains(node) ? .granted : .pending
         }
-        let loss = Loss(reason: .taken, validUntil: effects.now, votes: votes)
+        var loss = Loss(reason: .taken, validUntil: effects.now, votes: votes)
+        loss.followsDataLoss = hasLostDataSinceConfirmation(effects.nodes)
         let held = effects.now - machine.lease.wonAt
         effects.report(.lost(id, loss, held: held))
         effects.answer(.foundGone(id, loss))

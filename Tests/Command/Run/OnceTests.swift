@@ -95,6 +95,13 @@ struct OnceTests {
         #expect(outcome.lines[0].contains(words), "\(outcome.lines)")
     }
 
+    @Test("A nested run does not pass on the variables of the outer locks")
+    func nestedVariables() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let names = "echo [$REDLOCK_PERMIT$REDLOCK_RUN$REDLOCK_ATTEMPT]"
+        try await cluster.expect("$RUN --permits 2 a -- $RUN --once v1 b -- $RUN c -- sh -c '\(names)'", saying: "[]")
+    }
+
     @Test("a schedule follows CRON_TZ, and the command keeps TZ")
     func cronZone() async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -255,7 +262,8 @@ struct OnceTests {
     func killed() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect("$RUN --once v1 r -- sh -c 'kill -9 $PPID'; redis-cli -u $REDLOCK_NODES DEL r")
-        try await cluster.expect("$R status $LOOK r", exits: 1, saying: "running now:  no", "the process died")
+        try await cluster.expect(
+            "$R status $LOOK r", exits: 1, saying: "running now:  no", "not recorded: run v1", "outcome unknown")
         try await cluster.expect("$RUN r -- $RUN -n --once v1 --once-ok r -- true", exits: 75)
         cluster.onAll("DEL", "r@v1:redlock-run")
         #expect(try await cluster.expect("$RUN --once v1 r -- printenv REDLOCK_ATTEMPT").contains("2"))
@@ -350,7 +358,8 @@ struct OnceTests {
         let job = try cluster.start(
             "exec $RUN -v --ttl 4s --once v1 r -- redis-cli -u $REDLOCK_NODES CONFIG SET maxmemory 1")
         await job.skip(to: "command ended")
-        for _ in 0..<5 { await job.skip(to: "renewed") }
+        await job.skip(to: "Redis is out of memory")
+        for _ in 0..<3 { await job.skip(to: "renewed") }
         cluster.onAll("CONFIG", "SET", "maxmemory", "0")
         await job.expect(exit: 0)
         try await cluster.expect("$RUN --once v1 r -- false", exits: 77)
