@@ -48,6 +48,10 @@ extension SimulatedNode {
                 clock: clock, marker: stored.marker)
             : ServerInfo(name: name, incarnation: "\(node)/\(failovers)", clock: clock, marker: stored.marker)
         serverInfo.isReplica = stored.isReplica
+        if store == .redis, !wasPromoted, let primarySince {
+            serverInfo.wasAlwaysPrimary = true
+            serverInfo.uptime = clock - Nanoseconds(primarySince)
+        }
         return serverInfo
     }
 }

@@ -41,6 +41,7 @@ extension Cluster {
         nodes[node].busyUntil = timeline.now
         nodes[node].beganAt = timeline.now
         nodes[node].wasPromoted = false
+        nodes[node].primarySince = kind == .failover ? nil : nodes[node].clock.reading(at: timeline.now)
         // Clients cannot tell whether Redis has kept everything.
         if nodes[node].store == .redis { timeline.record(.dataLost(node: node, .restart)) }
         loseKeys(node, isSeen: true, timeline: &timeline) { [options] state, time in
@@ -72,6 +73,7 @@ extension Cluster {
         nodes[node].beganAt = timeline.now
         nodes[node].failovers += 1
         nodes[node].wasPromoted = false
+        nodes[node].primarySince = nil
         if nodes[node].stored.isReplica { timeline.record(.nodeIsReplica(node, false)) }
         nodes[node].stored.isReplica = false
         if nodes[node].power == .up { timeline.record(.nodeServes(node)) }

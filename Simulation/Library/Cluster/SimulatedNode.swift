@@ -33,6 +33,8 @@ package struct SimulatedNode: Sendable {
     var logEndedAt = -Clock.never
     /// Whether the process was promoted from replica to primary since it was started.
     var wasPromoted = false
+    /// The reading of its clock when the process started; nil if it has been a replica, or is older than the run.
+    var primarySince: Int64?
     /// How often a replica has taken its place.
     var failovers = 0
     /// How many faults make it refuse INFO now.

@@ -82,7 +82,7 @@ extension RunState {
     }
 
     /// The client's quarantine after the node's last loss of data. A server that came back empty looks new to a new
-    /// process.
+    /// process, and so does one that no client has reached for longer than any job's quarantine.
     func quarantine(of node: Int, for client: Int) -> Int64 {
         let times = quarantineTimes(of: client)
         guard options.runsJobs(client), let loss = nodes[node].dataLoss else { return times.request.count }
@@ -90,7 +90,8 @@ extension RunState {
         let contact = self[client: client, node: node].firstContact
         let looksNew =
             contact.map { $0.lookedNew && $0.at >= loss.at } ?? (evidence == .probes && clients[client].beganAt > 0)
-        return looksNew ? times.shortest.count : times.job.count
+        let idleTime = loss.noticedAt - loss.at + nodes[node].clockGain(since: loss.at)
+        return looksNew || idleTime > SimulationOptions.longestJobQuarantine ? times.shortest.count : times.job.count
     }
 
     /// Clients measure the quarantine by their own clocks and by that of the node, so this takes the fastest of them.

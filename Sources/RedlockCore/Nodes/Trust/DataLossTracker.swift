@@ -23,6 +23,10 @@
 /// ``DataLossMarker``. The server's uptime cannot be used instead: a server may run for a long time before clients
 /// reach it, or before it accepts the writes of a reclaim.
 ///
+/// The uptime only shortens the quarantine after an old restart. *A server that no client has reached since its
+/// restart, that was never promoted, and that has been up for longer than any job's quarantine, counts as new.* Nobody
+/// has renewed a key there in that time, so the leases that counted on its lost keys have ended.
+///
 /// If the node loses data again during the recovery, the tracker keeps the worst cause that it knows of.
 struct DataLossTracker: Sendable {
     /// The cause of a data loss, and when it was noticed on this client's clock.
@@ -145,10 +149,18 @@ extension ServerInfo {
     ///
     /// - Parameter wasKnown: Whether this client has used the node before.
     fileprivate func causeOfLoss(wasKnown: Bool, policy: Policy) -> DataLossMarker.Cause {
-        guard let marker else { return wasKnown ? .lostData : .firstUse }
+        guard let marker, !isRestartOld(policy) else { return wasKnown ? .lostData : .firstUse }
         guard let earlier = DataLossMarker(marker) else { return .restored }
         let isRecovering = clock.map { $0 < earlier.noticedAt + policy.times.recovery } == true
         return isRecovering ? max(earlier.cause, .lostData) : .lostData
+    }
+
+    /// Whether the marker is from before a restart that no lease can have outlasted.
+    private func isRestartOld(_ policy: Policy) -> Bool {
+        guard wasAlwaysPrimary, let earlier = marker.flatMap(DataLossMarker.init), earlier != .deposed else {
+            return false
+        }
+        return earlier.incarnation != incarnation && uptime ?? .zero > policy.times.raised(for: .longestJob).recovery
     }
 }
 
