@@ -17,7 +17,8 @@ needs = NEEDS=$(traits) .ci/needs
 
 # Builds the program that the target names. It contains the Swift runtime, and hiredis, whose shared library has another name in each
 # release of Debian. The linker takes hiredis' archive because it first searches a folder that has nothing else. glibc stays shared,
-# because the libraries of the traits are loaded at run time. Without a RUNPATH, the program loads no library from its own folder.
+# because the libraries of the traits are loaded at run time.
+# Without a RUNPATH, the program loads no library from its own folder.
 archives = .build-traits/archives
 hiredis = $(or $(wildcard /usr/local/lib/libhiredis.a),"$$(clang -print-file-name=libhiredis.a)")
 define build_program

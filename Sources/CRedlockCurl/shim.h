@@ -43,7 +43,7 @@ static inline void redlock_curl_close_on_exec(redlock_libcurl library, CURL *req
     library.curl_easy_setopt(request, CURLOPT_OPENSOCKETFUNCTION, redlock_curl_open_socket);
 }
 
-// Creates a multi handle, and sets close-on-exec on the two non-blocking descriptors with which libcurl wakes itself up.
+// Creates a multi handle, and sets close-on-exec on the two non-blocking descriptors with which libcurl wakes itself.
 // libcurl does not reveal their numbers, but they are the lowest free ones.
 static inline CURLM *redlock_curl_multi_init(redlock_libcurl library) {
     int lowest[2];

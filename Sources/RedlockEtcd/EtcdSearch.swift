@@ -8,8 +8,8 @@ internal import RedlockCore
 /// causes no delay.
 ///
 /// Checking a password costs etcd 0.1 s, so after a restart the sign-ins queue up. Repeating a slow one would only
-/// lengthen that queue. Yet a fresh dial is needed if a load balancer has picked a member that hangs. The rule: *sign in
-/// only after the member has answered, and only if no other search is signing in.*
+/// lengthen that queue. Yet a fresh dial is needed if a load balancer has picked a member that hangs. The rule:
+/// *sign in only after the member has answered, and only if no other open search has begun to in the last 10 s.*
 final class EtcdSearch {
     /// A member's response, and the ``EtcdSession`` that received it.
     struct Finding {
@@ -31,7 +31,7 @@ final class EtcdSearch {
     private var candidates = 0
     private var failure: EtcdFailure?
     private var winner: Finding?
-    /// When this search began to sign in, on the `BootClock`; nil if it is not signing in.
+    /// When this search began to sign in, on the `BootClock`; nil until then.
     private var signInStart: Int64?
     /// Whether another search for the same node is signing in.
     var hasRival = { false }

@@ -5,8 +5,8 @@ internal import RedlockIO
 /// batched into the next transaction.
 ///
 /// A write that waits for a synchronous standby keeps its session, even after this process has exited. So that cron
-/// jobs cannot fill the server, *a connection that finds such a write in its handshake sets no key until that write has
-/// ended.*
+/// jobs cannot fill the server, *a connection sets no key while it sees such a write of its own user that is at least
+/// 3 s old.* It looks for one in its handshake, and then again for as long as it finds one.
 final class SQLNodeConnection {
     /// The maximum number of commands in one transaction, so that rows are not locked for long. Further commands wait
     /// for the next transaction.
@@ -34,7 +34,7 @@ final class SQLNodeConnection {
     private var server: SQLResult?
     private var cleaning = Cleaning()
     /// While commits are held back, the time at which to ask the server again; otherwise nil.
-    private var commitsHeldUntil: Int64?
+    private var nextCommitCheck: Int64?
 
     /// Creates a node connection. Call ``open()`` to connect.
     ///
@@ -77,16 +77,16 @@ final class SQLNodeConnection {
     }
 
     private func unlessCommitsAreHeld(_ plan: SQLCommandPlan) -> SQLCommandPlan {
-        guard let end = commitsHeldUntil, plan.newKey != nil else { return plan }
+        guard let end = nextCommitCheck, plan.newKey != nil else { return plan }
         let refusal = Answer.failed(.other, SQLServer.standbyMissing.seen)
         guard end <= time.nanoseconds else { return SQLCommandPlan(key: plan.key) { _ in refusal } }
         return SQLCommandPlan(
             key: plan.key, statements: [.heldCommits], answer: { _ in refusal },
-            followUp: { $0[0].row.isEmpty ? plan : nil })
+            followUp: { $0[0][0] == 1 ? nil : plan })
     }
 
     private func record(heldCommits result: SQLResult) {
-        commitsHeldUntil = result.row.isEmpty ? nil : time.nanoseconds + Self.heldCommitsInterval
+        nextCommitCheck = result[0] == 1 ? time.nanoseconds + Self.heldCommitsInterval : nil
     }
 
     var hasWork: Bool { if case .idle = phase { !queue.isEmpty } else { false } }
@@ -139,7 +139,7 @@ final class SQLNodeConnection {
         case (.committed(let results, let server), .handshake):
             self.server = server
             record(heldCommits: results[1])
-            handleHandshake(Handshake(serverInfo: results[0].row, holdsCommits: commitsHeldUntil != nil))
+            handleHandshake(Handshake(serverInfo: results[0].row, holdsCommits: nextCommitCheck != nil))
         case (.rolledBack(let failure), .handshake):
             end(failure.reason, kind: failure.outage)
         case (.committed(let results, _), .busy(var batch)):

@@ -36,7 +36,7 @@ enum SQLStatement: Hashable, Sendable {
     case clock
     /// Reads the server info, from which a ``Handshake`` is built.
     case serverInfo
-    /// Returns a row if a commit of this user has waited for a synchronous standby for 3 s or more.
+    /// Returns 1 if a commit of this user has waited for a synchronous standby for 3 s or more.
     case heldCommits
     /// Replaces the data-loss marker in the table's version row, if the stored marker still equals `insteadOf`.
     case replaceMarker(String, insteadOf: String)

@@ -45,9 +45,13 @@ package enum SQLTable {
         }
     }
 
-    /// Returns the warnings that only `redlock doctor` needs. Blocks.
-    package static func remarks(at address: NodeAddress) throws(Failure) -> [ServerInfo.Remark] {
-        try open(address).remarks()
+    /// Returns the warnings that only `redlock doctor` needs; none for a store without a table. Blocks.
+    package static func remarks(at address: NodeAddress) -> [ServerInfo.Remark] {
+        guard statements(for: address) != nil else { return [] }
+        do { return try open(address).remarks() } catch {
+            let risk = "A missing standby, or code on the table, may go unnoticed."
+            return [.init(seen: "the server could not be examined fully", risk: risk, change: "\(error).")]
+        }
     }
 
     /// Performs a client's handshake, and throws if the server is a replica or cannot grant locks for another reason.

@@ -80,7 +80,7 @@ package final class Examination: Sendable {
                 ? try Probe.ask(node: address, key: key, keySpaces: keySpaces, policy: policy, until: deadline)
                 : ServerReport(try Probe.ask(address, by: makeTransport, until: deadline), policy: policy)
             #if PostgreSQL || MySQL
-            report.remarks += ((try? SQLTable.remarks(at: address)) ?? []).filter { !report.remarks.contains($0) }
+            report.remarks += SQLTable.remarks(at: address).filter { !report.remarks.contains($0) }
             #endif
             // Check whether the node's host names lead to several primaries. Skip the check for etcd, Sentinels and
             // clusters, because their members agree on one primary.

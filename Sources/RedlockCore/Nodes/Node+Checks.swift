@@ -173,7 +173,7 @@ extension Node {
         // probably just slow, and another connection would only add to its load.
         let isOpening = inFlight.waitingSince == connection.openedAt
         let allowance = isOpening ? policy.quorumWait : inFlight.usualDelay(policy)
-        return abandonableSilence(policy) + max(policy.silenceBeforeReplacement(of: index), allowance)
+        return countedSilenceStart(policy) + max(policy.silenceBeforeReplacement(of: index), allowance)
     }
 
     private func primaryCheckDeadline(isHolding: Bool, policy: Policy) -> Instant {
@@ -186,7 +186,7 @@ extension Node {
         let overdueAt = max(
             inFlight.waitingSince + policy.dialSpacing, min(inFlight.waitingSince + inFlight.usualDelay(policy), latest)
         )
-        // Without a lease, nothing is urgent. While dials keep reaching the silent server, double the time between them.
+        // Without a lease, nothing is urgent. While dials reach the silent server, double the time between them.
         let reachedAt = trust.primaryCheck.reachedAt
         let backoffEnd = isHolding ? overdueAt : reachedAt + max(reachedAt - inFlight.silentSince, .zero)
         let forCheck = trust.primaryCheck.due(

@@ -265,7 +265,7 @@ extension Node {
     /// and answers reads. Each connection falls silent at its first write, and keeps its session after it is closed.
     /// The rule: *close one silent connection, and another only after a grant or a renewal has succeeded, or after five
     /// minutes.* A dial that finds another server replaces any connection.
-    func abandonableSilence(_ policy: Policy) -> Instant {
+    func countedSilenceStart(_ policy: Policy) -> Instant {
         guard policy.stores[index].keepsAbandonedSessions else { return inFlight.silentSince }
         return max(inFlight.silentSince, abandonedAt + Limits.replacementInterval)
     }
@@ -339,7 +339,7 @@ extension Node {
         case .starting: return inAnyState
         case .disconnected: return min(inAnyState, dialer.lateAt ?? dialer.retryAt)
         case .connected:
-            let timeout = min(nextTimeout(policy), abandonableSilence(policy) + policy.silenceTimeout)
+            let timeout = min(nextTimeout(policy), countedSilenceStart(policy) + policy.silenceTimeout)
             return min(
                 min(inAnyState, timeout), min(retryDeadline, checkDeadline(isHolding: isHolding, policy: policy)))
         }
@@ -373,7 +373,7 @@ extension Node {
     {
         if nextTimeout(batch.policy) <= receivedUntil {
             timeOutNextCommand(&batch)
-        } else if abandonableSilence(batch.policy) + batch.policy.silenceTimeout <= receivedUntil {
+        } else if countedSilenceStart(batch.policy) + batch.policy.silenceTimeout <= receivedUntil {
             abandon(reason: "the server stopped responding", into: &batch)
         } else {
             sendDueChecks(isHolding: isHolding, into: &batch)

@@ -59,7 +59,7 @@ extension SQLStatement {
         case .counter(let key): return [.prepared(.counter, [.bytes(key)])]
         case .clock: return [.prepared(.clock, [])]
         case .serverInfo: return [.prepared(.serverInfo, [])]
-        case .heldCommits: return [.text(PostgreSQLStatements.heldCommits)]
+        case .heldCommits: return PostgreSQLStatements.heldCommits.map { .text($0) }
         case .clean(let cursor): return [.prepared(.limitCleaning, []), .prepared(.clean, [.text(cursor)])]
         case .replaceMarker(let text, let earlier): return [.prepared(.replaceMarker, [.text(text), .text(earlier)])]
         case .subscribe(let key): return subscriptions.add(key)

@@ -8,15 +8,16 @@ struct PostgreSQLInspection {
 
     private var oid: String { "'\(table)'::regclass" }
 
-    /// A query that returns a row if commits need a synchronous standby, and none is connected. An ordinary user sees no
-    /// `sync_state`.
+    /// A query that returns a row if commits need a synchronous standby, and none is connected. An ordinary user sees
+    /// no `sync_state`.
     static let lacksStandby = """
         SELECT 1 WHERE current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') NOT IN ('local', 'off')
         AND NOT pg_is_in_recovery() AND NOT EXISTS (SELECT FROM pg_stat_replication WHERE coalesce(sync_state, '') <> 'async')
         """
 
-    /// A query for a stranger who owns the table or its schema; neither has to exist. A role is trusted if it can become
-    /// this user or the owner of the database. The schema `public` is created with the database, so its owner is trusted.
+    /// A query for a stranger who owns the table or its schema; neither has to exist. A role is trusted if it can
+    /// become this user or the owner of the database. The owner of `public` is trusted, because that schema is created
+    /// with the database.
     var stranger: String {
         """
         SELECT owner::regrole FROM pg_database, (SELECT relowner FROM pg_class WHERE oid = to_regclass('\(table)')
@@ -40,6 +41,7 @@ struct PostgreSQLInspection {
         FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid WHERE attrelid = \(oid) AND typtype = 'd'
         UNION ALL SELECT format('ALTER TABLE \(table) ALTER %I SET DEFAULT %s;', attname, CASE attname WHEN 'fencing_token' THEN '0' ELSE 'NULL' END)
         FROM pg_attrdef JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE adrelid = \(oid)
+        AND attgenerated = '' AND (attname = 'fencing_token' OR NOT attnotnull)
         AND (pg_attrdef.tableoid, pg_attrdef.oid) IN (SELECT classid, objid FROM pg_depend WHERE refclassid = 'pg_proc'::regclass)
         """
     }

@@ -33,8 +33,8 @@ enum PostgreSQLMessage {
             let text = unsafe libpq.PQresultErrorField(result, Int32(code.asciiValue!))
             return unsafe text.map { unsafe String(cString: $0) } ?? ""
         }
-        // This client calls no function of its own, so an error inside a function comes from a trigger.
-        guard !field("W").contains("function") else {
+        // Class 42 is a name that is unknown or not permitted. With a context ("W"), it was used inside a trigger.
+        if field("C").hasPrefix("42"), !field("W").isEmpty {
             let advice = "a trigger on the table redlock has failed; drop it, or give its function its own search_path"
             return SQLFailure(scope: .server, reason: "PostgreSQL: \(field("M").excerpt()); \(advice)")
         }

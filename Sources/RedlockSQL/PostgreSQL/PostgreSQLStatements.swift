@@ -193,11 +193,17 @@ struct PostgreSQLStatements {
         FROM txid_current_snapshot() seen, txid_snapshot_xmax(seen) horizon) THEN 5 END
         """
 
-    /// See ``SQLStatement/heldCommits``. Only this client's kind of statement is so short that its age shows the wait.
-    static let heldCommits = """
-        SELECT 1 FROM pg_stat_get_activity(NULL) WHERE current_setting('synchronous_commit') <> 'local'
-        AND wait_event = 'SyncRep' AND query LIKE '%redlock%' AND query_start < clock_timestamp() - interval '3 s' LIMIT 1
+    /// The queries of ``SQLStatement/heldCommits``. Sessions are visible only to their login role, so the first query
+    /// undoes a `SET ROLE`, and the second restores it. Only statements on the lock table count: the server reports when
+    /// a statement began, and the application's statements may run for long before they commit.
+    static let heldCommits = [
+        "SELECT set_config('role', 'none', true)",
         """
+        SELECT EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE current_setting('synchronous_commit') <> 'local'
+        AND wait_event = 'SyncRep' AND query LIKE '%redlock%' AND query_start < clock_timestamp() - interval '3 s')::int,
+        set_config('role', NULL, true)
+        """,
+    ]
 
     /// The advice that error messages give if the user lacks a permission.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"

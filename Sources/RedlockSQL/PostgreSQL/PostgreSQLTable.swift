@@ -39,7 +39,7 @@ final class PostgreSQLTable: BlockingTable {
             return removals.isEmpty ? [] : [.init(seen: seen, risk: risk, change: removals.joined(separator: " "))]
         }
         return try run(PostgreSQLInspection.lacksStandby).row.map { _ in SQLServer.standbyMissing }
-            + remark("the table redlock has triggers or other code", removals: inspection.code)
+            + remark("the table redlock has triggers, row security or other code", removals: inspection.code)
             + remark("another role may add code to the table redlock", removals: inspection.grants)
     }
 

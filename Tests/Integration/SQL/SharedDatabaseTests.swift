@@ -100,10 +100,17 @@ struct SharedDatabaseTests {
 
     /// Slow: the client must have time to replace its connection several times.
     @Test(
-        "While a synchronous standby is away, a service leaves few sessions, new processes none, and all name the cause",
+        "While a synchronous standby is away, a service leaves few sessions, a new process does not write, and all name the cause",
         arguments: [SQLStore.postgreSQL, .mariaDB])
     func stall(on store: SQLStore) async throws {
         let server = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin", "--sync-binlog=1"]))
+        // As with rotating logins, the client acts as another role.
+        try server.administrate(
+            store(
+                postgreSQL:
+                    "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO poor; REVOKE ALL ON redlock FROM client; "
+                    + "ALTER ROLE client NOINHERIT; GRANT poor TO client; ALTER ROLE client SET role = poor",
+                mariaDB: "SELECT 1"))
         func doctor() async throws -> String {
             try await CLI.run(["doctor", "--json", "--node", server.url]).lines.joined()
         }
@@ -125,8 +132,7 @@ struct SharedDatabaseTests {
         let waiting = store(
             postgreSQL: "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'",
             mariaDB: "SELECT count(*) FROM information_schema.processlist WHERE user = 'client' AND time > 3")
-        let sessions = try server.administrate(waiting)
-        #expect(["1", "2"].contains(sessions))
+        #expect(["1", "2"].contains(try server.administrate(waiting)))
         let late = try Redlock.forTest([server.url])
         #expect(await late.answer().contains("commits are waiting for a synchronous standby"))
         #expect(try await doctor().contains("commits are waiting for a synchronous standby"))
@@ -158,6 +164,7 @@ struct SharedDatabaseTests {
     @Test("A holder whose session freezes replaces it, and does so again after a renewal")
     func frozenSessions() async throws {
         let server = try await PostgreSQLServer.start()
+        defer { server.resume() }
         let (redlock, _) = try Redlock.observed([server.url]) { $0.nodeTimeout = .milliseconds(500) }
         let lease = try await redlock.acquire("leader", ttl: .seconds(300), waitingUpTo: .seconds(60))
         for _ in 1...2 {

@@ -12,6 +12,7 @@ struct SQLNodeConnectionTests {
         let handler: (SQLEvent) -> Void
         var transactions: [[SQLStatement]] = []
         var isClosed = false
+        var holdsCommits = false
         let canListen = false
 
         static let serverInfo: [String?] = [
@@ -29,7 +30,7 @@ struct SQLNodeConnectionTests {
             let results = statements.map {
                 switch $0 {
                 case .serverInfo: SQLResult(row: Self.serverInfo)
-                case .heldCommits: SQLResult()
+                case .heldCommits: SQLResult(row: [holdsCommits ? "1" : "0"])
                 default: SQLResult(row: ["1", "1", "1"], changed: 1)
                 }
             }
@@ -49,6 +50,29 @@ struct SQLNodeConnectionTests {
         for _ in 0...SQLNodeConnection.commandsPerBatch { connection.take(.holder(of: [1])) }
         connection.flush()
         #expect(answers == SQLNodeConnection.commandsPerBatch + 1)
+    }
+
+    @Test("A connection that finds commits held back says so, and refuses acquires without asking the server each time")
+    func heldCommits() throws {
+        var made: FastConnection?
+        var events: [String] = []
+        let connection = SQLNodeConnection(
+            loop: try EventLoop(),
+            by: {
+                let server = FastConnection($0)
+                server.holdsCommits = true
+                made = server
+                return server
+            }, handler: { events.append("\($0)") })
+        connection.open()
+        let acquire = Command(.verb(.acquire(milliseconds: 1_000, .plain)), key: [1], ownerID: OwnerID(number: 1))
+        for _ in 1...100 {
+            connection.take(SQLCommandPlan(acquire, of: .postgreSQL))
+            connection.flush()
+        }
+        #expect(events.count == 101 && events.allSatisfy { $0.contains("synchronous standby") })
+        let later = try #require(made).transactions.dropFirst()
+        #expect(later.count < 50 && later.allSatisfy { $0 == [.heldCommits] })
     }
 
     @Test(
