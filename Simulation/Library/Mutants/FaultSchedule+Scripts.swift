@@ -94,6 +94,21 @@ extension FaultSchedule {
             """)
     }
 
+    /// A new process is the first to reach a node that has restarted with its data.
+    mutating func startJobAfterRestart() {
+        become(
+            """
+            nodes 1
+            clients 1
+            job-clients 1
+            persistence aof-always
+            duration 70s
+            at 0s kill client 1 for 10s
+            at 1s restart node 1 for 1s
+            at 11s client 1 acquires wait 1m
+            """)
+    }
+
     /// The holder never reaches node 3, so nodes 1 and 3 are a quorum without its one key.
     mutating func leaveOneKey() {
         become(

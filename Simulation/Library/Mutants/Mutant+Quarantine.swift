@@ -40,6 +40,10 @@ extension Mutant {
                 killedBy: twoHolders,
                 workload: { $0.exposeHolderToNewProcess() }),
             patched(
+                "any-restart-is-old", summary: "a new client treats a server as new, however recent its restart is",
+                killedBy: [.quarantine],
+                workload: { $0.startJobAfterRestart() }),
+            patched(
                 "any-probe-confirms", summary: "a primary counts as confirmed although its replica has left",
                 killedBy: twoHolders,
                 workload: { $0.switchOverTwice() }),

@@ -32,7 +32,7 @@ extension Quarantine {
     var message: String {
         switch reason {
         case .dataLoss(.firstUse), .dataLoss(.declaredEmpty):
-            "the server or the key prefix is new, or unused since a restart"
+            "the server or the key prefix is new, empty, or unused since a restart"
         case .dataLoss(.lostData): "the server may have lost locks in a restart, a failover or a flush"
         case .dataLoss(.restored): "the server was marked as restored from a backup"
         case .recovering: "the server is new or has lost data recently, so all nodes must grant a job's lock"

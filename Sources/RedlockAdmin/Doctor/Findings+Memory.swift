@@ -60,7 +60,7 @@ extension NodeFindings {
                 Finding(
                     .note, code: .inQuarantine,
                     seen: isNew
-                        ? "the server or the key prefix is new, or unused since a restart"
+                        ? "the server or the key prefix is new, empty, or unused since a restart"
                         : "the server may have lost locks in a failover, a restart or a restore",
                     risk: server.hasMarker
                         ? "New jobs wait for up to \(left). Holders keep their locks."

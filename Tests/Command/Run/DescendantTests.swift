@@ -229,7 +229,7 @@ struct DescendantTests {
     /// Closes all descriptors of a bash script but the standard streams.
     private static let closing = #"for n in {3..255}; do eval "exec $n>&-"; done;"#
 
-    @Test("A daemon outlives a command that succeeds, and is stopped after one that fails", arguments: [Int32(0), 1])
+    @Test("A daemon outlives the command, whatever its exit code", arguments: [Int32(0), 1])
     func detached(code: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
         let program = try cluster.start(
@@ -237,7 +237,7 @@ struct DescendantTests {
         let daemon = try await worker(of: program)
         defer { if !hasEnded(daemon) { kill(daemon, SIGKILL) } }
         await program.expect(exit: code)
-        #expect(hasEnded(daemon) == (code != 0))
+        #expect(!hasEnded(daemon))
         #expect(!cluster.hasKey("r"))
     }
 

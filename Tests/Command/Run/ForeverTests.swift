@@ -53,6 +53,15 @@ struct ForeverTests {
             """, saying: "one stopped two")
     }
 
+    @Test("--forever keeps the kind of lock: readers run together, and several names are all locked")
+    func kinds() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let inner = "env -u REDLOCK_HELD $RUN -n"
+        try await cluster.expect("$RUN --forever --shared r -- \(inner) --shared r -- true")
+        try await cluster.expect("$RUN --forever --permits 2 p -- \(inner) --permits 2 p -- true")
+        for name in ["a", "b"] { try await cluster.expect("$RUN --forever a b -- \(inner) \(name) -- true", exits: 75) }
+    }
+
     @Test("--forever ends if the nodes refuse its password, as `lead` does")
     func wrongPassword() async throws {
         let cluster = try await startCluster(nodes: 1)

@@ -113,39 +113,38 @@ struct LostLockTests {
         #expect(!lines.contains("outlived"))
     }
 
-    /// A script that runs `job` in the background, calls `pause` once that prints its process ID, and resumes both after
-    /// the lock has expired. It prints the exit code. `$job` is redlock's process, and `$work` that of the work.
-    private static func pausing(_ job: String, by pause: String) -> String {
-        """
-        set -m; exec 3< <(:) 4<>/dev/fd/3; \(job) >&4 3<&- 4>&- </dev/null & job=$!; read work <&4; \(pause)
-        until grep -q '^State:.T' /proc/$job/status && [ $(redis-cli -u $REDLOCK_NODES EXISTS r) = 0 ]; do sleep 0.1; done
-        kill -CONT $job; until grep -qs '^State:.Z' /proc/$job/status || ! [ -e /proc/$job ]; do sleep 0.1; done
-        wait $job; echo "exit $?"; echo end >&4; read said <&4; echo "then: $said"
-        """
+    enum Pause: CaseIterable {
+        case freeze, freezeWithLongGrace, controlZ, controlZWithOrphan
     }
-
-    /// Prints its process ID, and later whether it was resumed or got SIGTERM.
-    private static let work =
-        #"trap "echo terminated; exit" TERM; trap "echo resumed" CONT; echo $$; while :; do sleep 0.1; done"#
 
     @Test(
         "After a pause beyond the TTL, the work is killed before it resumes, unless --grace is above the default",
-        arguments: [
-            ("", "kill -STOP $job $work", "end"), ("", "kill -TSTP $job", "end"),
-            ("--grace 1m", "kill -STOP $job $work", "terminated"),
-        ])
-    func paused(options: String, pause: String, said: String) async throws {
+        .timeLimit(.minutes(3)), arguments: Pause.allCases)
+    func paused(_ pause: Pause) async throws {
         let cluster = try await startCluster(nodes: 1)
-        let job = "$RUN --ttl 4s \(options) r -- sh -c '\(Self.work)'"
-        try await cluster.expect(Self.pausing(job, by: pause), saying: "exit 76", "then: \(said)")
-    }
-
-    @Test("After Ctrl-Z beyond the TTL, an orphan is killed before it resumes")
-    func suspendedOrphan() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let orphan = "while [ -e /proc/$1 ]; do sleep 0.1; done; \(Self.work)"
-        let job = #"$RUN --ttl 4s r -- sh -c 'sh -c "$0" - $$ &' '\#(orphan)'"#
-        try await cluster.expect(Self.pausing(job, by: "kill -TSTP $job"), saying: "exit 76", "then: end")
+        let work = #"trap "echo terminated; exit" TERM; trap "echo resumed" CONT; echo work $$; read x; read x"#
+        let command =
+            pause == .controlZWithOrphan ? #"sh -c 'exec 3<&0; sh -c "$0" <&3 &' '\#(work)'"# : "sh -c '\(work)'"
+        let grace = pause == .freezeWithLongGrace ? "--grace 1m" : ""
+        let shell = try cluster.start("set -m; $RUN -v --ttl 4s \(grace) r -- \(command) & echo job $!; wait -f $!")
+        var ids: [Substring: pid_t] = [:]
+        var hasCommandEnded = pause != .controlZWithOrphan
+        while ids.count < 2 || !hasCommandEnded, let line = await shell.readLine() {
+            let words = line.split(separator: " ")
+            if words.count == 2 { ids[words[0]] = pid_t(words[1]) }
+            hasCommandEnded = hasCommandEnded || line.contains("command ended")
+        }
+        let (job, worker) = (try #require(ids["job"]), try #require(ids["work"]))
+        if [.freeze, .freezeWithLongGrace].contains(pause) {
+            for id in [job, worker] { kill(id, SIGSTOP) }
+        } else {
+            kill(job, SIGTSTP)
+        }
+        try await eventually("the lock expires") { !cluster.hasKey("r") }
+        kill(job, SIGCONT)
+        try await eventually("the work ends") { hasEnded(worker) }
+        let lines = await shell.expect(exit: 76)
+        #expect(lines.contains { ["terminated", "resumed"].contains($0) } == (pause == .freezeWithLongGrace))
     }
 
     @Test("the exit code is 76 if the release finds the lock gone")

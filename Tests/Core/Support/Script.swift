@@ -85,6 +85,7 @@ final class Script {
         var evictionPolicy: String?
         var replicas: ServerInfo.Replicas?
         var uptime: Nanoseconds?
+        var wasAlwaysPrimary = false
     }
 
     private struct Account {
@@ -344,6 +345,7 @@ extension Script {
         serverInfo.evictionPolicy = server.evictionPolicy
         serverInfo.replicas = server.replicas
         serverInfo.uptime = server.uptime
+        serverInfo.wasAlwaysPrimary = server.wasAlwaysPrimary
         return .server(serverInfo)
     }
 

@@ -101,4 +101,31 @@ struct StartTests {
         }
         Issue.record("the command started in every try, before the pause or after it")
     }
+
+    @Test("A job whose lease expires while its start is being recorded does not run, and has used no attempt")
+    func job() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let proxy = try LinkProxy(links: [LinkSettings(port: cluster.nodes[0].port)])
+        let process = Locked<ChildProcess?>(nil)
+        // The record is written before its reply arrives, so this pause comes after the last check of the lease in
+        // the library.
+        let pauseAtRecord: @Sendable ([UInt8], Int64) -> Int? = { bytes, _ in
+            if String(decoding: bytes, as: UTF8.self).contains("\"started\"") {
+                process.withLock { $0.take() }?.signal(SIGSTOP)
+            }
+            return nil
+        }
+        try proxy.start(tap: LinkProxy.Tap(inspector: { _ in pauseAtRecord }, late: { _, _, _ in }))
+        defer { proxy.stop() }
+        let job = ["run", "--ttl", "5s", "--once", "v1", "--attempts", "1", "r", "--", "echo", "body"]
+        let waiting = ["sh", "-c", "read go; exec \"$@\"", "-"]
+        let program = try Conversation(waiting + CLI.words(job, on: ["redis://127.0.0.1:\(proxy.ports[0])"]))
+        process.withLock { $0 = program.process }
+        program.write("go")
+        try await eventually("it stands still") { state(of: program.process) == "T" }
+        try await eventually("the lock expires") { !cluster.hasKey("r") }
+        program.process.signal(SIGCONT)
+        #expect(await !program.expect(exit: 69, ["before the command could start"]).contains("body"))
+        #expect(try await CLI.run(job, on: cluster.urls).lines == ["body"])
+    }
 }

@@ -39,7 +39,7 @@ struct StoreIdentityTests {
         let server = try await store.start(isInitialized: false)
         #expect(
             try await Redlock.firstAnswer(of: server.url).contains(
-                "the server or the key prefix is new, or unused since a restart"))
+                "the server or the key prefix is new, empty, or unused since a restart"))
         let run = try await Programs.run([
             Programs.redlock, "acquire", "--node-timeout", "10s", "--node", server.url, "r",
         ])

@@ -26,6 +26,19 @@ struct ServerInfoReaderTests {
         #expect(try serverInfo(Self.primary + "master_replid2:0000\r\n", marker: .text("text")) == expected)
     }
 
+    @Test(
+        "Only a standalone server that shows a master_replid2 of zeros proves that it took over no keys",
+        arguments: [
+            ("redis_mode:standalone\r\nmaster_replid2:0000", true),
+            ("server_mode:standalone\r\nmaster_replid2:0000", true),
+            ("redis_mode:standalone\r\nmaster_replid2:b", false), ("redis_mode:standalone\r\nmaster_replid2:", false),
+            ("redis_mode:standalone", false), ("redis_mode:cluster\r\nmaster_replid2:0000", false),
+            ("master_replid2:0000", false),
+        ])
+    func alwaysPrimary(fields: String, isProof: Bool) throws {
+        #expect(try serverInfo(Self.primary + fields + "\r\n").wasAlwaysPrimary == isProof)
+    }
+
     @Test("A master_replid2 changes the server's identity")
     func promotion() throws {
         let serverInfo = try serverInfo(Self.primary + "master_replid2:b\r\n")

@@ -160,7 +160,8 @@ extension ServerInfo {
         guard wasAlwaysPrimary, let earlier = marker.flatMap(DataLossMarker.init), earlier != .deposed else {
             return false
         }
-        return earlier.incarnation != incarnation && uptime ?? .zero > policy.times.raised(for: .longestJob).recovery
+        let longest = policy.times.raised(for: .longestJob).recovery
+        return earlier.incarnation != incarnation && uptime ?? .zero > longest
     }
 }
 
