@@ -2,8 +2,8 @@ package import RedlockCore
 
 // Decides how long a process waits for a job's lock, and whether it retries, skips or gives up after a setback.
 //
-// The rule: *the caller's wait bounds each wait for the lock, and nothing else.* The number of attempts and the next due
-// time bound the retries. The delay between attempts comes from the job's record, because all processes share it.
+// The rule: *the caller's wait bounds each wait for the lock, and nothing else.* The number of attempts and the next
+// due time bound the retries. The delay between attempts comes from the job's record, because all processes share it.
 
 extension RunRequest {
     /// For how long a process stays with a run.

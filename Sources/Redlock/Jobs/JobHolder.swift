@@ -51,8 +51,8 @@ package struct JobHolder<Held: Lease>: Sendable {
     /// Stores and reports the outcome of the attempt, and releases the lock.
     ///
     /// - Parameter onRetry: Called with the nodes' votes before each retry of the write.
-    /// - Throws: Only if `outcome` is `.succeeded`: `notRecorded` if no quorum stored the success, or else `lost` if the
-    ///   lock was lost.
+    /// - Throws: Only if `outcome` is `.succeeded`: `notRecorded` if no quorum stored the success, or else `lost` if
+    ///   the lock was lost.
     package consuming func finish(_ outcome: RunAttempt.Outcome, onRetry: ([NodeVote]) -> Void = { _ in })
         async throws(RedlockError)
     {

@@ -74,10 +74,11 @@ struct OnceOptions: Sendable {
         policy.startingDeadline = try arguments.time("starting-deadline", JobPolicy.timeLimits)
     }
 
-    /// For how long this process stays with its run. A scheduled run is retried. With `--once` or `--rerun` there is only
-    /// one attempt, because the caller is waiting for the result.
+    /// For how long this process stays with its run. A scheduled run is retried. With `--once` or `--rerun` there is
+    /// only one attempt, because the caller is waiting for the result.
     ///
-    /// - Parameter awaitsOtherAttempts: Whether `--once` may wait without a limit while its run is in progress elsewhere.
+    /// - Parameter awaitsOtherAttempts: Whether `--once` may wait without a limit while its run is in progress
+    ///   elsewhere.
     func patience(awaitsOtherAttempts: Bool) -> RunRequest.Patience {
         if timetable != nil { return isRerun ? .oneAttempt : .untilNextRun }
         return awaitsOtherAttempts && !limitsWait ? .whileRunningElsewhere : .oneAttempt

@@ -194,8 +194,8 @@ struct PostgreSQLStatements {
         """
 
     /// The queries of ``SQLStatement/heldCommits``. Sessions are visible only to their login role, so the first query
-    /// undoes a `SET ROLE`, and the second restores it. Only statements on the lock table count: the server reports when
-    /// a statement began, and the application's statements may run for long before they commit.
+    /// undoes a `SET ROLE`, and the second restores it. Only statements on the lock table count: the server reports
+    /// when a statement began, and the application's statements may run for long before they commit.
     static let heldCommits = [
         "SELECT set_config('role', 'none', true)",
         """
