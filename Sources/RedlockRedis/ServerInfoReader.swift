@@ -111,8 +111,11 @@ extension ServerInfoReader {
         // only at a restart. So combine it with `master_replid2`, which changes at a promotion: it is set to the former
         // primary's replication ID.
         let former = word(info["master_replid2"]).flatMap { $0.allSatisfy { $0 == "0" } ? nil : $0 }
-        // A missing field proves nothing, because managed services hide it.
-        serverInfo.wasAlwaysPrimary = former == nil && word(info["master_replid2"]) != nil && info.mode == "standalone"
+        // A missing field proves nothing, because managed services hide some. Nor is `master_replid2` enough: Redis
+        // also clears it when it creates or frees its replication backlog.
+        serverInfo.hasAlwaysBeenAlone =
+            info.mode == "standalone" && former == nil && word(info["master_replid2"]) != nil
+            && info["repl_backlog_active"] == "0" && info["master_repl_offset"] == "0"
         // Redis clears `master_replid2` after an hour without replicas, which must not look like a data loss. So fall
         // back to the incarnation ID in the data-loss marker, if `run_id` has not changed.
         let recorded = serverInfo.marker.flatMap { DataLossMarker($0)?.incarnation }.flatMap {

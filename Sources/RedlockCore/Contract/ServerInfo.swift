@@ -9,9 +9,9 @@ package struct ServerInfo: Hashable, Sendable {
     package var incarnation: String?
     /// The time since the server's process started, accurate to 1 s.
     package var uptime: Nanoseconds?
-    /// Whether the server proves that it has not taken over another server's keys since its process started: it was
-    /// not promoted, and has no hash slots that could have moved.
-    package var wasAlwaysPrimary = false
+    /// Whether the server proves that it has been in no replication and no cluster since its process started. It then
+    /// cannot have taken over the keys of another server.
+    package var hasAlwaysBeenAlone = false
     /// The server's replicas; nil if this user may not list them, and for SQL and etcd.
     package var replicas: Replicas?
     /// Whether the Sentinels may be promoting a replica to replace this server. That replica may be missing from

@@ -85,7 +85,7 @@ final class Script {
         var evictionPolicy: String?
         var replicas: ServerInfo.Replicas?
         var uptime: Nanoseconds?
-        var wasAlwaysPrimary = false
+        var hasAlwaysBeenAlone = false
     }
 
     private struct Account {
@@ -345,7 +345,7 @@ extension Script {
         serverInfo.evictionPolicy = server.evictionPolicy
         serverInfo.replicas = server.replicas
         serverInfo.uptime = server.uptime
-        serverInfo.wasAlwaysPrimary = server.wasAlwaysPrimary
+        serverInfo.hasAlwaysBeenAlone = server.hasAlwaysBeenAlone
         return .server(serverInfo)
     }
 

@@ -26,17 +26,21 @@ struct ServerInfoReaderTests {
         #expect(try serverInfo(Self.primary + "master_replid2:0000\r\n", marker: .text("text")) == expected)
     }
 
+    private static let alone = [
+        "redis_mode": "standalone", "master_replid2": "0000", "repl_backlog_active": "0", "master_repl_offset": "0",
+    ]
+
     @Test(
-        "Only a standalone server that shows a master_replid2 of zeros proves that it took over no keys",
-        arguments: [
-            ("redis_mode:standalone\r\nmaster_replid2:0000", true),
-            ("server_mode:standalone\r\nmaster_replid2:0000", true),
-            ("redis_mode:standalone\r\nmaster_replid2:b", false), ("redis_mode:standalone\r\nmaster_replid2:", false),
-            ("redis_mode:standalone", false), ("redis_mode:cluster\r\nmaster_replid2:0000", false),
-            ("master_replid2:0000", false),
-        ])
-    func alwaysPrimary(fields: String, isProof: Bool) throws {
-        #expect(try serverInfo(Self.primary + fields + "\r\n").wasAlwaysPrimary == isProof)
+        "Each of four fields is needed to prove that a server has always been alone", arguments: alone.keys.sorted(),
+        ["1", "", nil])
+    func proof(field: String, value: String?) throws {
+        func isProof(_ fields: [String: String]) throws -> Bool {
+            try serverInfo(Self.primary + fields.map { "\($0):\($1)\r\n" }.joined()).hasAlwaysBeenAlone
+        }
+        var fields = Self.alone
+        #expect(try isProof(fields))
+        fields[field] = value
+        #expect(try !isProof(fields))
     }
 
     @Test("A master_replid2 changes the server's identity")

@@ -24,8 +24,8 @@
 /// reach it, or before it accepts the writes of a reclaim.
 ///
 /// The uptime only shortens the quarantine after an old restart. *A server that no client has reached since its
-/// restart, that was never promoted, and that has been up for longer than any job's quarantine, counts as new.* Nobody
-/// has renewed a key there in that time, so the leases that counted on its lost keys have ended.
+/// restart, that has been in no replication since, and that has been up for longer than any job's quarantine, counts as
+/// new.* Nobody has renewed a key there in that time, so the leases that counted on its lost keys have ended.
 ///
 /// If the node loses data again during the recovery, the tracker keeps the worst cause that it knows of.
 struct DataLossTracker: Sendable {
@@ -157,7 +157,7 @@ extension ServerInfo {
 
     /// Whether the marker is from before a restart that no lease can have outlasted.
     private func isRestartOld(_ policy: Policy) -> Bool {
-        guard wasAlwaysPrimary, let earlier = marker.flatMap(DataLossMarker.init), earlier != .deposed else {
+        guard hasAlwaysBeenAlone, let earlier = marker.flatMap(DataLossMarker.init), earlier != .deposed else {
             return false
         }
         let longest = policy.times.raised(for: .longestJob).recovery

@@ -55,15 +55,15 @@ struct QuarantineTests {
     }
 
     @Test(
-        "A server counts as new only if its marker is from before an old restart, and it was never promoted",
+        "A server counts as new only if its marker is from before an old restart, and it has been alone since",
         arguments: [
             ("a 1 empty 0", 67, true, 3), ("a 1 empty 0", 66, true, 36), ("a 1 empty 0", 67, false, 36),
             ("b 1 lost-data 9000000000000", 67, true, 36), (DataLossMarker.deposed.description, 67, true, 36),
             ("restored", 67, true, 36),
         ] as [(String, Int64, Bool, Int64)])
-    func oldRestart(marker: String, uptime: Int64, wasAlwaysPrimary: Bool, seconds: Int64) {
+    func oldRestart(marker: String, uptime: Int64, hasAlwaysBeenAlone: Bool, seconds: Int64) {
         let server = Script.Server(
-            name: "b", marker: marker, uptime: .seconds(uptime), wasAlwaysPrimary: wasAlwaysPrimary)
+            name: "b", marker: marker, uptime: .seconds(uptime), hasAlwaysBeenAlone: hasAlwaysBeenAlone)
         var (first, second) = (server, server)
         #expect(wait(at: &first, for: .job) == seconds)
         #expect(wait(at: &second, for: .job, times: QuarantineTimes(all: .seconds(50))) == 50)
