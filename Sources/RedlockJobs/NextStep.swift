@@ -21,8 +21,9 @@ extension RunRequest {
     package enum Setback: Sendable {
         /// This process's attempt has not succeeded. `obstacle` is a reason why the process cannot make another.
         case failed(RunAttempt, obstacle: String? = nil)
-        /// The wait for the lock has ended, because of another holder or an outage.
-        case notAcquired(isRunningElsewhere: Bool = false)
+        /// The wait for the lock has ended, because of another holder or an outage. `running` is the number of the
+        /// attempt at this run that the job's record shows as in progress, if any.
+        case notAcquired(running: Int? = nil)
     }
 
     package enum Step: Hashable, Sendable {
@@ -56,22 +57,24 @@ extension RunRequest {
         case (.endless, .notAcquired):
             return .retry(after: retryDelay)
         case (.untilNextRun, .failed(let attempt, let obstacle)):
+            lastFailedAttempt = attempt.number
             guard attempt.number < attempts, now + delay(after: attempt) < nextDueTime else {
                 return .giveUp(reason: "no attempts left before the next run")
             }
             return obstacle.map(Step.giveUp) ?? .retry()
         case (_, .failed):
             return .giveUp(reason: nil)
-        case (.untilNextRun, .notAcquired(isRunningElsewhere: true)):
+        case (.untilNextRun, .notAcquired(let running?)) where running > lastFailedAttempt:
+            // This process's own attempt still looks in progress if the nodes could not store its failure.
             return .skip
-        case (.whileRunningElsewhere, .notAcquired(let isRunningElsewhere)):
-            fruitlessLooks = isRunningElsewhere ? 0 : fruitlessLooks + 1
+        case (.whileRunningElsewhere, .notAcquired(let running)):
+            fruitlessLooks = running != nil ? 0 : fruitlessLooks + 1
             return fruitlessLooks < Self.looksPerWait ? .retry() : .giveUp(reason: Self.timedOut)
         case (_, .notAcquired):
-            return .giveUp(reason: now < nextDueTime ? Self.timedOut : "the next run is due")
+            return .giveUp(reason: now < nextDueTime ? Self.timedOut : "it is not done, and the next run is due")
         }
     }
 
-    private static let timedOut = "the wait for the lock timed out"
+    private static let timedOut = "it is not done, and the wait for the lock has ended"
     private var nextDueTime: Int64 { run.times?.next ?? .max }
 }

@@ -28,6 +28,8 @@ package struct RunRequest: Sendable {
     package var patience = Patience.oneAttempt
     /// The number of waits for the lock in a row after which no other process was found working on the run.
     var fruitlessLooks: Int64 = 0
+    /// The number of this process's last attempt that failed; zero if there is none.
+    var lastFailedAttempt = 0
 
     /// Creates a request for a run.
     ///

@@ -21,7 +21,7 @@ struct NextStepTests {
     }
 
     private static let exhausted = RunRequest.Step.giveUp(reason: "no attempts left before the next run")
-    private static let timedOut = RunRequest.Step.giveUp(reason: "the wait for the lock timed out")
+    private static let timedOut = RunRequest.Step.giveUp(reason: "it is not done, and the wait for the lock has ended")
 
     @Test(
         "Only the attempts, the next due time and an obstacle end the retries of a scheduled run",
@@ -30,13 +30,13 @@ struct NextStepTests {
             (.untilNextRun, failed(2), 79, .retry()), (.untilNextRun, failed(2), 80, exhausted),
             (.untilNextRun, failed(3), 0, exhausted),
             (.untilNextRun, failed(1, obstacle: "input"), 0, .giveUp(reason: "input")),
-            (.untilNextRun, .notAcquired(isRunningElsewhere: true), 0, .skip),
+            (.untilNextRun, .notAcquired(running: 1), 0, .skip),
             (.untilNextRun, .notAcquired(), 99, timedOut),
-            (.untilNextRun, .notAcquired(), 100, .giveUp(reason: "the next run is due")),
+            (.untilNextRun, .notAcquired(), 100, .giveUp(reason: "it is not done, and the next run is due")),
             (.endless, failed(3), 100, .retry()), (.endless, .notAcquired(), 100, .retry(after: 10_000)),
             (.oneAttempt, failed(1), 0, .giveUp(reason: nil)),
             (.whileRunningElsewhere, failed(1), 0, .giveUp(reason: nil)),
-            (.oneAttempt, .notAcquired(isRunningElsewhere: true), 0, timedOut),
+            (.oneAttempt, .notAcquired(running: 1), 0, timedOut),
         ] as [(RunRequest.Patience, RunRequest.Setback, Int64, RunRequest.Step)])
     func step(patience: RunRequest.Patience, setback: RunRequest.Setback, seconds: Int64, step: RunRequest.Step) {
         var request = Self.request(patience)
@@ -48,7 +48,7 @@ struct NextStepTests {
         var request = Self.request(.whileRunningElsewhere)
         #expect(request.lockWait(upTo: .seconds(36), at: 0) == .seconds(12))
         let steps = [false, false, true, false, false, false].map {
-            request.nextStep(after: .notAcquired(isRunningElsewhere: $0), at: 0)
+            request.nextStep(after: .notAcquired(running: $0 ? 1 : nil), at: 0)
         }
         #expect(steps == Array(repeating: .retry(), count: 5) + [Self.timedOut])
     }

@@ -222,7 +222,7 @@ extension EventLog {
         let cure = isFull ? "Redis is out of memory: free some, or raise maxmemory. " : ""
         warning(
             "the command has ended; waiting for the nodes to record its completion\(votes.failuresText). \(cure)"
-                + "Until then, `redlock status` shows it as running. SIGTERM ends this wait, and it may then run again",
+                + "Until then, the job counts as running. SIGTERM ends this wait, and it may then run again",
             event: "waiting")
     }
 

@@ -40,7 +40,7 @@ extension JobStatus {
         return switch latest {
         case running: "is running: \(latest)"
         case interrupted: "is not running; it was interrupted: \(latest)"
-        case lastFailure where latest.isOutcomeUnknown: "is not running; its outcome is unknown: \(latest)"
+        case lastFailure where latest.isOutcomeUnknown: "is not running; last seen: \(latest)"
         case lastFailure:
             "is not running; it failed\(hasNoAttemptLeft ? " with no attempts left" : ""): \(latest)"
         default: "is not running; it succeeded: \(latest)"

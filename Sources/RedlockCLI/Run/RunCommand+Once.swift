@@ -44,7 +44,9 @@ extension RunCommand {
             case .giveUp(let reason?): log.givingUp(request.run, reason: reason)
             default: break
             }
-            return try lastAttempt ?? turn.result.get()
+            guard let lastAttempt else { return try turn.result.get() }
+            if case .failure(let error) = turn.result { log.warning(error.description, event: "givesUp") }
+            return lastAttempt
         }
     }
 
@@ -58,12 +60,12 @@ extension RunCommand {
             guard [.heldByAnother, .unavailable, .expired].contains(error.code) else {
                 return Turn(result: .failure(error))
             }
-            let running = try? await redlock.jobStatus(of: options.resource)?.running
-            let isRunningElsewhere = running?.run == request.run.name
-            if let running, isRunningElsewhere, request.rules.patience == .whileRunningElsewhere {
+            let status = try? await redlock.jobStatus(of: options.resource)
+            let running = status?.running.flatMap { $0.run == request.run.name ? $0 : nil }
+            if let running, running.age > options.wait, request.rules.patience == .whileRunningElsewhere {
                 log.waiting(for: options.resource, behind: running)
             }
-            return Turn(result: .failure(error), setback: .notAcquired(isRunningElsewhere: isRunningElsewhere))
+            return Turn(result: .failure(error), setback: .notAcquired(running: running?.number))
         }
         switch start {
         case .declined(let reason):

@@ -87,8 +87,8 @@ struct RunOptions: Sendable {
         TIME: seconds, or 500ms, 1.5m, 2h, 1d
         URL: redis[s]://[user:password@]host[:port][/db], redis+sentinel://a,b,c/NAME
         exit: COMMAND's code, 128 + n for signal n; 64 wrong arguments, 69 no quorum,
-          70 no attempts left, 71 system error, 75 lock held, 76 lost, 77 done or
-          skipped, 126 or 127 not started
+          70 no attempts left, 71 system error, 75 lock held, 76 lost or --max-hold,
+          77 done or skipped, 126 or 127 not started
         """
 
     /// The valid range of `--max-hold` and `--at-least`: from the library's minimum to thirty years.

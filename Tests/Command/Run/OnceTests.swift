@@ -222,6 +222,14 @@ struct OnceTests {
             saying: "giving up")
     }
 
+    @Test("--once-ok does not take its own failure, which the nodes could not store, for an attempt elsewhere")
+    func ownAttempt() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = "redis-cli -u $REDLOCK_NODES CONFIG SET min-replicas-to-write 1; exit 3"
+        try await cluster.expect(
+            "$RUN -n --every 366d --once-ok r -- sh -c '\(program)' </dev/null", exits: 3, saying: "NOREPLICAS")
+    }
+
     @Test("A manual start of a completed run suggests --rerun, and an on-time start prints nothing")
     func byHand() async throws {
         let cluster = try await startCluster(nodes: 1)
