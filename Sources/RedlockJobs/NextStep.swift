@@ -6,8 +6,8 @@ package import RedlockCore
 // due time bound the retries. The delay between attempts comes from the job's record, because all processes share it.
 
 extension RunRequest {
-    /// For how long a process stays with a run.
-    package enum Patience: Sendable {
+    /// Which setbacks a process retries.
+    package enum RetryMode: Sendable {
         /// One wait for the lock and one attempt, because the caller needs the result.
         case oneAttempt
         /// One attempt, but the wait goes on while another process works on the same run.
@@ -31,27 +31,27 @@ extension RunRequest {
         case retry(after: Int64 = 0)
         /// Leave the run to the process that is working on it.
         case skip
-        /// End without a success. The reason is nil if no retry was expected.
+        /// End without a success. The reason is nil if the failure or the lock's error says enough.
         case giveUp(reason: String?)
     }
 
-    /// The number of parts of a wait with ``Patience/whileRunningElsewhere``. After each part, the process looks for
-    /// another one's attempt. A single look could miss that during an outage, or between two attempts.
-    static let looksPerWait: Int64 = 3
+    /// The number of parts of a wait with ``RetryMode/whileRunningElsewhere``. After each part, the process checks for
+    /// another one's attempt. A single check could miss that during an outage, or between two attempts.
+    static let checksPerWait: Int64 = 3
     /// The shortest wait for a job's lock that lets another process finish checking whether the run is done.
     package static let shortestWait = Nanoseconds.seconds(1)
 
     /// Returns the length of the next wait for the lock.
     package func lockWait(upTo wait: Nanoseconds, at now: Int64) -> Nanoseconds {
-        switch patience {
+        switch retryMode {
         case .oneAttempt, .endless: wait
-        case .whileRunningElsewhere: wait / Self.looksPerWait
+        case .whileRunningElsewhere: wait / Self.checksPerWait
         case .untilNextRun: min(wait, max(Nanoseconds(clampingMilliseconds: nextDueTime - now), Self.shortestWait))
         }
     }
 
     package mutating func nextStep(after setback: Setback, at now: Int64) -> Step {
-        switch (patience, setback) {
+        switch (retryMode, setback) {
         case (.endless, .failed):
             return .retry()
         case (.endless, .notAcquired):
@@ -62,19 +62,18 @@ extension RunRequest {
                 return .giveUp(reason: "no attempts left before the next run")
             }
             return obstacle.map(Step.giveUp) ?? .retry()
-        case (_, .failed):
-            return .giveUp(reason: nil)
         case (.untilNextRun, .notAcquired(let running?)) where running > lastFailedAttempt:
             // This process's own attempt still looks in progress if the nodes could not store its failure.
             return .skip
         case (.whileRunningElsewhere, .notAcquired(let running)):
-            fruitlessLooks = running != nil ? 0 : fruitlessLooks + 1
-            return fruitlessLooks < Self.looksPerWait ? .retry() : .giveUp(reason: Self.timedOut)
-        case (_, .notAcquired):
-            return .giveUp(reason: now < nextDueTime ? Self.timedOut : "it is not done, and the next run is due")
+            checksWithoutAttempt = running != nil ? 0 : checksWithoutAttempt + 1
+            return checksWithoutAttempt < Self.checksPerWait ? .retry() : .giveUp(reason: nil)
+        case (.untilNextRun, .notAcquired):
+            return .giveUp(reason: now < nextDueTime ? "the lock could not be acquired in time" : "the next run is due")
+        case (.oneAttempt, _), (.whileRunningElsewhere, .failed):
+            return .giveUp(reason: nil)
         }
     }
 
-    private static let timedOut = "it is not done, and the wait for the lock has ended"
     private var nextDueTime: Int64 { run.times?.next ?? .max }
 }

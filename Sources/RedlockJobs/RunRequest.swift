@@ -25,9 +25,9 @@ package struct RunRequest: Sendable {
     /// The time at which this process started scheduling the job; nil if the process was started for this one run, for
     /// example by cron.
     package var scheduledSince: Int64?
-    package var patience = Patience.oneAttempt
+    package var retryMode = RetryMode.oneAttempt
     /// The number of waits for the lock in a row after which no other process was found working on the run.
-    var fruitlessLooks: Int64 = 0
+    var checksWithoutAttempt: Int64 = 0
     /// The number of this process's last attempt that failed; zero if there is none.
     var lastFailedAttempt = 0
 

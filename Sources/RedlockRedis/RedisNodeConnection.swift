@@ -108,7 +108,7 @@ final class RedisNodeConnection {
     }
 
     /// Marks the handshake if a failover could go unnoticed. That is possible if the Sentinels or the cluster list
-    /// a replica that is not replicating from this primary.
+    /// a replica that is not replicating from this primary. A server that they name also never counts as alone.
     private func addingKnownReplicas(to handshake: Handshake) -> Handshake {
         guard case .server(var serverInfo) = handshake, let servers else { return handshake }
         // Sentinels can choose a former replica that has restarted as a primary, which leaves no trace on that server.

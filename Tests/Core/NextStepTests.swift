@@ -9,9 +9,9 @@ import Testing
 struct NextStepTests {
     private static let run = Run(name: "run", times: DueTimes(last: 0, next: 100_000))
 
-    private static func request(_ patience: RunRequest.Patience) -> RunRequest {
+    private static func request(_ retryMode: RunRequest.RetryMode) -> RunRequest {
         var request = RunRequest(run, attempts: 3, retryDelay: 10_000, retention: nil)
-        request.patience = patience
+        request.retryMode = retryMode
         return request
     }
 
@@ -21,7 +21,7 @@ struct NextStepTests {
     }
 
     private static let exhausted = RunRequest.Step.giveUp(reason: "no attempts left before the next run")
-    private static let timedOut = RunRequest.Step.giveUp(reason: "it is not done, and the wait for the lock has ended")
+    private static let timedOut = RunRequest.Step.giveUp(reason: "the lock could not be acquired in time")
 
     @Test(
         "Only the attempts, the next due time and an obstacle end the retries of a scheduled run",
@@ -32,14 +32,14 @@ struct NextStepTests {
             (.untilNextRun, failed(1, obstacle: "input"), 0, .giveUp(reason: "input")),
             (.untilNextRun, .notAcquired(running: 1), 0, .skip),
             (.untilNextRun, .notAcquired(), 99, timedOut),
-            (.untilNextRun, .notAcquired(), 100, .giveUp(reason: "it is not done, and the next run is due")),
+            (.untilNextRun, .notAcquired(), 100, .giveUp(reason: "the next run is due")),
             (.endless, failed(3), 100, .retry()), (.endless, .notAcquired(), 100, .retry(after: 10_000)),
             (.oneAttempt, failed(1), 0, .giveUp(reason: nil)),
             (.whileRunningElsewhere, failed(1), 0, .giveUp(reason: nil)),
-            (.oneAttempt, .notAcquired(running: 1), 0, timedOut),
-        ] as [(RunRequest.Patience, RunRequest.Setback, Int64, RunRequest.Step)])
-    func step(patience: RunRequest.Patience, setback: RunRequest.Setback, seconds: Int64, step: RunRequest.Step) {
-        var request = Self.request(patience)
+            (.oneAttempt, .notAcquired(running: 1), 0, .giveUp(reason: nil)),
+        ] as [(RunRequest.RetryMode, RunRequest.Setback, Int64, RunRequest.Step)])
+    func step(retryMode: RunRequest.RetryMode, setback: RunRequest.Setback, seconds: Int64, step: RunRequest.Step) {
+        var request = Self.request(retryMode)
         #expect(request.nextStep(after: setback, at: seconds * 1_000) == step)
     }
 
@@ -50,7 +50,7 @@ struct NextStepTests {
         let steps = [false, false, true, false, false, false].map {
             request.nextStep(after: .notAcquired(running: $0 ? 1 : nil), at: 0)
         }
-        #expect(steps == Array(repeating: .retry(), count: 5) + [Self.timedOut])
+        #expect(steps == Array(repeating: .retry(), count: 5) + [.giveUp(reason: nil)])
     }
 
     @Test("Each wait for the lock has the whole limit, but a scheduler's process stops when the next run is due")

@@ -49,7 +49,7 @@ extension Redlock {
             resource.lockResource, run: timetable.run(at: start), of: timetable, ttl: ttl,
             policy: policy, configuration: configuration)
         request.rules.scheduledSince = start
-        request.rules.patience = .endless
+        request.rules.retryMode = .endless
         try await PacedTask.run(on: driver.loop.time, isolation: isolation) {
             while true {
                 if let setback = try await attemptRun(&request, kind: kind, isolation: isolation, body),

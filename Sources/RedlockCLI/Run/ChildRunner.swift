@@ -46,7 +46,8 @@ final class ChildRunner {
         supervisor = Supervisor(options.rules)
     }
 
-    /// Starts afresh for another run of the command. A request to stop that has arrived meanwhile still applies.
+    /// Resets the supervisor for another run of the command. A request to stop that has arrived meanwhile still
+    /// applies.
     func prepareNextRun() {
         if supervisor.stopRequest == nil { supervisor = Supervisor(options.rules) }
     }

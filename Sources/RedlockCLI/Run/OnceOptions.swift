@@ -74,12 +74,12 @@ struct OnceOptions: Sendable {
         policy.startingDeadline = try arguments.time("starting-deadline", JobPolicy.timeLimits)
     }
 
-    /// For how long this process stays with its run. A scheduled run is retried. With `--once` or `--rerun` there is
+    /// A scheduled run is retried. With `--once` or `--rerun` there is
     /// only one attempt, because the caller is waiting for the result.
     ///
     /// - Parameter awaitsOtherAttempts: Whether `--once` may wait without a limit while its run is in progress
     ///   elsewhere.
-    func patience(awaitsOtherAttempts: Bool) -> RunRequest.Patience {
+    func retryMode(awaitsOtherAttempts: Bool) -> RunRequest.RetryMode {
         if timetable != nil { return isRerun ? .oneAttempt : .untilNextRun }
         return awaitsOtherAttempts && !limitsWait ? .whileRunningElsewhere : .oneAttempt
     }

@@ -24,8 +24,8 @@ extension RunCommand {
         var request = try JobRequest(
             options.resource, run: once.run, of: once.timetable, ttl: options.ttl, retention: once.retention,
             isRerun: once.isRerun, policy: once.policy, configuration: redlock.configuration)
-        // An outer `redlock run` that holds the lock never finishes first.
-        request.rules.patience = once.patience(awaitsOtherAttempts: parent == nil)
+        // Do not wait without a limit for an outer `redlock run`, because that waits for this process.
+        request.rules.retryMode = once.retryMode(awaitsOtherAttempts: parent == nil)
         if let warning = once.lateStartWarning { log.warning(warning, event: "lateStart") }
         // After a failed attempt, return that failure instead of a later lock error. The lock error's exit code would
         // wrongly suggest that the child process never ran.
@@ -62,7 +62,7 @@ extension RunCommand {
             }
             let status = try? await redlock.jobStatus(of: options.resource)
             let running = status?.running.flatMap { $0.run == request.run.name ? $0 : nil }
-            if let running, running.age > options.wait, request.rules.patience == .whileRunningElsewhere {
+            if let running, running.age > options.wait, request.rules.retryMode == .whileRunningElsewhere {
                 log.waiting(for: options.resource, behind: running)
             }
             return Turn(result: .failure(error), setback: .notAcquired(running: running?.number))

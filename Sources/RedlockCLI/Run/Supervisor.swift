@@ -196,10 +196,12 @@ extension Supervisor {
     private mutating func beginGracePeriod(at now: ContinuousClock.Instant, until limit: ContinuousClock.Instant? = nil)
         -> [Action]
     {
-        guard killTime == nil else { return [] }
         let end = min(now + rules.grace, limit ?? now + rules.grace)
-        killTime = end
-        return now < end ? [.terminateAll, .check(at: end)] : [.killAll]
+        // A grace period that has begun can only get shorter.
+        let earlier = killTime
+        killTime = min(end, earlier ?? end)
+        guard now < end else { return [.killAll] }
+        return earlier == nil ? [.terminateAll, .check(at: end)] : []
     }
 
     /// Whether to give up on processes that have survived SIGKILL for `killTimeout`. Always false with `--forever`,

@@ -81,5 +81,8 @@ struct ForeverTests {
         let cluster = try await startCluster(nodes: 1)
         let work = "sh -c 'read x || exit 0; redis-cli -u $REDLOCK_NODES SET r other EX 3; exec sleep 600'"
         try await cluster.expect("echo row | $RUN --forever --ttl 3s r -- \(work)", exits: 76, saying: "read twice")
+        let reader = work.replacing("read x", with: "read x <&3")
+        try await cluster.expect(
+            "$RUN --forever --ttl 3s r -- \(reader) 3< <(echo row)", exits: 76, saying: "read twice")
     }
 }

@@ -113,6 +113,19 @@ struct LostLockTests {
         #expect(!lines.contains("outlived"))
     }
 
+    @Test("After a loss, the command of a nested run gets SIGTERM only from its own redlock")
+    func nestedLoss() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        // `read` returns at each signal, so that two signals do not merge into one.
+        let work =
+            #"set -o posix; trap "echo signalled" TERM; exec <> <(:); echo ready; read -t 60; read -t 1; read -t 1"#
+        let program = try cluster.start("exec $RUN --ttl 3s --grace 1m r -- $RUN inner -- bash -c '\(work)'")
+        await program.skip(to: "ready")
+        cluster.takeAway("r")
+        let lines = await program.expect(exit: 76)
+        #expect(lines.count { $0 == "signalled" } == 1, "\(lines)")
+    }
+
     enum Pause: CaseIterable {
         case freeze, freezeWithLongGrace, controlZ, controlZWithOrphan
     }

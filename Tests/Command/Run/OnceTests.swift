@@ -407,6 +407,14 @@ struct OnceTests {
         withExtendedLifetime(folder) {}
     }
 
+    @Test("Standard input is not reused for a retry, even if it is the same file as the log")
+    func inputIsLog() async throws {
+        let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
+        let job = "$RUN --every 366d --retry-delay 1ms r -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]' <log &>>log"
+        try await cluster.expect("cd \(folder.path); echo row >log; \(job)", exits: 1)
+        withExtendedLifetime(folder) {}
+    }
+
     @Test("A command that is killed has failed, even if redlock gets SIGTERM, as under systemd after an OOM kill")
     func outOfMemory() async throws {
         let cluster = try await startCluster(nodes: 1)

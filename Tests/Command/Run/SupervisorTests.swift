@@ -174,6 +174,10 @@ struct SupervisorTests {
                 .plain, .started, .lockLost(expiry: start + grace / 2),
                 does: [.terminateAll, .check(at: start + grace / 2)]),
             Row(.plain, .started, .expiry, does: [.killAll]),
+            Row(.leader, .exit(0), .checked(.work), .expiry, does: [.killAll]),
+            Row(
+                .leader, .exit(0), .checked(.work), .lockLost(expiry: start + grace / 2), .checked(.work),
+                after: grace / 2, does: [.killAll, .report(.gracePeriod)]),
             Row(.leader, .exit(0, leaving: .work), .expiry, does: [.killAll]),
             Row(.plain, .started, .expiry, .checked(.work), does: [.killAll]),
         ])

@@ -1,4 +1,7 @@
 import Redlock
+import RedlockAdmin
+import RedlockCore
+import RedlockIO
 import RedlockRedis
 import RedlockServers
 import RedlockTestSupport
@@ -9,6 +12,23 @@ import Testing
 @Suite("A set of Sentinels as one node", .timeLimit(.minutes(5)), .throttled(.servers))
 struct SentinelTests {
     private static let hour = Duration.seconds(3_600)
+
+    @Test("A server that a Sentinel names never counts as alone, so an old restart keeps its quarantine")
+    func neverAlone() async throws {
+        let server = try await startCluster(nodes: 1)
+        let sentinels = try await onOwnThread {
+            try LocalCluster(nodes: 1, persistence: .none, options: ["--sentinel"])
+        }
+        sentinels.nodes[0].command("SENTINEL", "MONITOR", "main", "127.0.0.1", "\(server.nodes[0].port)", "1")
+        let urls = [server.urls[0], "redis+sentinel://127.0.0.1:\(sentinels.nodes[0].port)/main"]
+        let areAlone = try await onOwnThread {
+            try urls.map {
+                try MarkerEditor(NodeAddress($0), keys: KeySpace(), for: .locks).serverInfo.hasAlwaysBeenAlone
+            }
+        }
+        #expect(areAlone == [true, false])
+        withExtendedLifetime((server, sentinels)) {}
+    }
 
     @Test("The subcommands work on the primary that the Sentinels name")
     func subcommands() async throws {

@@ -25,7 +25,7 @@
 ///
 /// The uptime only shortens the quarantine after an old restart. *A server that no client has reached since its
 /// restart, that has been in no replication since, and that has been up for longer than any job's quarantine, counts as
-/// new.* Nobody has renewed a key there in that time, so the leases that counted on its lost keys have ended.
+/// new.* Nobody has renewed a key there in that time, so leases of up to 60 s that counted on its lost keys have ended.
 ///
 /// If the node loses data again during the recovery, the tracker keeps the worst cause that it knows of.
 struct DataLossTracker: Sendable {
