@@ -227,7 +227,8 @@ struct OnceTests {
         let cluster = try await startCluster(nodes: 1)
         let program = "redis-cli -u $REDLOCK_NODES CONFIG SET min-replicas-to-write 1; exit 3"
         try await cluster.expect(
-            "$RUN -n --every 366d --once-ok r -- sh -c '\(program)' </dev/null", exits: 3, saying: "NOREPLICAS")
+            "$R run --node-timeout 3s --ttl 5m -n --every 366d --once-ok r -- sh -c '\(program)' </dev/null", exits: 3,
+            saying: "NOREPLICAS")
     }
 
     @Test("A manual start of a completed run suggests --rerun, and an on-time start prints nothing")
