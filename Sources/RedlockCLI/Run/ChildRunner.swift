@@ -46,8 +46,7 @@ final class ChildRunner {
         supervisor = Supervisor(options.rules)
     }
 
-    /// Resets the supervisor for another run of the command. A request to stop that has arrived meanwhile still
-    /// applies.
+    /// Resets the supervisor for another run of the command, unless a request to stop has arrived meanwhile.
     func prepareNextRun() {
         if supervisor.stopRequest == nil { supervisor = Supervisor(options.rules) }
     }

@@ -74,8 +74,8 @@ struct OnceOptions: Sendable {
         policy.startingDeadline = try arguments.time("starting-deadline", JobPolicy.timeLimits)
     }
 
-    /// A scheduled run is retried. With `--once` or `--rerun` there is
-    /// only one attempt, because the caller is waiting for the result.
+    /// A scheduled run is retried. With `--once` or `--rerun` there is only one attempt, because the caller is
+    /// waiting for the result.
     ///
     /// - Parameter awaitsOtherAttempts: Whether `--once` may wait without a limit while its run is in progress
     ///   elsewhere.
