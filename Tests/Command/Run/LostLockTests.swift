@@ -139,7 +139,9 @@ struct LostLockTests {
         let command =
             pause == .controlZWithOrphan ? #"sh -c 'exec 3<&0; sh -c "$0" <&3 &' '\#(work)'"# : "sh -c '\(work)'"
         let grace = pause == .freezeWithLongGrace ? "--grace 1m" : ""
-        let shell = try cluster.start("set -m; $RUN -v --ttl 4s \(grace) r -- \(command) & echo job $!; wait -f $!")
+        // The first `wait` returns when the job is stopped.
+        let status = "wait $!; while kill -0 $! 2>/dev/null; do sleep 0.1; done; wait $!"
+        let shell = try cluster.start("set -m; $RUN -v --ttl 4s \(grace) r -- \(command) & echo job $!; \(status)")
         var ids: [Substring: pid_t] = [:]
         var hasCommandEnded = pause != .controlZWithOrphan
         while ids.count < 2 || !hasCommandEnded, let line = await shell.readLine() {
