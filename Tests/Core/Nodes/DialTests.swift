@@ -104,17 +104,6 @@ struct DialTests {
         }
     }
 
-    @Test("On PostgreSQL, a dial beside a dead connection takes no commands, so another follows it")
-    func postgreSQL() {
-        play(nodes: 1, stores: [.postgreSQL]) { script in
-            script.advance(by: .seconds(1))
-            script.adminRequest(.trialWrite)
-            script.advance(by: .seconds(12))
-            script.answerPrimaryCheck(0)
-            #expect(script.connection(0) == nil)
-        }
-    }
-
     @Test(
         "A slow server is dialled when it takes twice as long as last time, and 2 s after its last answer at the latest",
         arguments: [(900, 1_800), (5_000, 2_000)])

@@ -92,8 +92,9 @@ struct StallTests {
             script.advance(by: .milliseconds(1))
             script.adminRequest(read)
             script.advance(by: .milliseconds(1_700))
+            let silent = script.connection(0)
             script.answerPrimaryCheck(0)
-            #expect(script.isUp(0) == isMySQL)
+            #expect((script.connection(0) == silent) == isMySQL)
         }
     }
 
