@@ -63,7 +63,7 @@ extension RunRequest {
             }
             return obstacle.map(Step.giveUp) ?? .retry()
         case (.untilNextRun, .notAcquired(let running?)) where running > lastFailedAttempt:
-            // This process's own attempt still looks in progress if the nodes could not store its failure.
+            // Only a later attempt counts: this process's own still looks in progress if its failure was not stored.
             return .skip
         case (.whileRunningElsewhere, .notAcquired(let running)):
             checksWithoutAttempt = running != nil ? 0 : checksWithoutAttempt + 1
