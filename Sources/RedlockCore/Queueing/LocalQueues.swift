@@ -206,13 +206,6 @@ extension LocalQueues {
         queueIndex(of: index).flatMap { queues[$0].latestRefusal }
     }
 
-    /// Discards the local queue's cached refusal if that refusal reports an outage. The queued session then waits for
-    /// the result of a new attempt, instead of failing with the old error.
-    mutating func forgetOutage(aheadOf index: Int) {
-        guard let entry = queueIndex(of: index), queues[entry].latestRefusal?.isOutage == true else { return }
-        queues[entry].latestRefusal = nil
-    }
-
     /// Whether a request in this session's local queue has passed its deadline; see ``LocalQueue/hasOverdue``.
     subscript(hasOverdueWith index: Int) -> Bool {
         get { queueIndex(of: index).map { queues[$0].hasOverdue } ?? false }

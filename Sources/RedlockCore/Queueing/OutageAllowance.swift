@@ -15,7 +15,7 @@ struct OutageAllowance: Sendable {
     /// The total time by which the request's deadline has been extended.
     private var total = Nanoseconds.zero
 
-    var hasOccurred: Bool { end != .distantPast }
+    private var hasOccurred: Bool { end != .distantPast }
 
     /// Returns the time at which the request must stop waiting for unavailable nodes. `allowance` is the maximum total
     /// extension of the request's deadline.

@@ -4,7 +4,7 @@
 /// far less often. But one attempt cannot answer every request. For example, a reader may succeed where a writer was
 /// refused. The rule: *an attempt's outcome applies to a queued request only in these cases:*
 ///
-/// - The attempt failed because of an outage.
+/// - The attempt has just failed because of an outage, and the queued request was waiting for its result.
 /// - The attempt was granted, and the queued request cannot share the lock with that holder.
 /// - The attempt was refused, had the same lock mode, and began after the queued request arrived.
 /// - An earlier waiter of this process blocks the queued request.

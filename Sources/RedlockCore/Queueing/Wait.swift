@@ -105,10 +105,12 @@ extension Sessions {
     }
 
     /// Handles a request that reaches its deadline in the local queue. Refuses the request if a ``SharedRefusal`` shows
-    /// that the lock is unavailable. Otherwise the request waits for the next attempt's result.
+    /// that the lock is held. Otherwise the request waits for the next attempt's result. A remembered outage answers no
+    /// request, because the nodes may have recovered since.
     private mutating func endWait(of index: Int, effects: inout Effects) {
         let shared = sharedRefusal(for: index)
-        if let shared, shared.answers(table[index], behind: waitingHead(for: index, at: effects.now)) {
+        if let shared, !shared.isOutage, shared.answers(table[index], behind: waitingHead(for: index, at: effects.now))
+        {
             return refuseQueued(index, with: shared, effects: &effects)
         }
         table[index].wait = .overdue
@@ -314,9 +316,7 @@ extension Sessions {
     /// Handles the timeout of a session's ``Wait`` state. Call this method at the time that ``Wait/end(for:)`` returns.
     mutating func handleEndOfWait(of index: Int, effects: inout Effects) {
         switch table[index].wait {
-        case .queued:
-            if table[index].outageAllowance.hasOccurred { localQueues.forgetOutage(aheadOf: index) }
-            endWait(of: index, effects: &effects)
+        case .queued: endWait(of: index, effects: &effects)
         case .capacity: failWithoutCapacity(index, effects: &effects)
         case .backoff: tryNow(index, effects: &effects)
         case .overdue, .votes: break

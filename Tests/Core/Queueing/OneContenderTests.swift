@@ -138,6 +138,8 @@ struct OneContenderTests {
             refusal.ahead = .contender
             #expect(script.takeAnswers() == [.refused(lock, refusal)], "an outage is not called contention")
             let another = script.acquire(wait: .zero)
+            script.advance(by: .zero)
+            script.reply(0, .error("LOADING"))
             #expect(script.takeAnswers() == [.refused(another, refusal)], "nor a moment later")
         }
     }

@@ -53,6 +53,25 @@ struct SharedRefusalTests {
         }
     }
 
+    @Test(
+        "An outage from before the call answers no request, and one new attempt answers all", arguments: [false, true])
+    func oldOutage(hasRecovered: Bool) {
+        play(nodes: 1) { script in
+            script.acquire(wait: .seconds(60))
+            script.acquire(wait: .seconds(60))
+            while !script.unanswered(0).isEmpty { script.reply(0, .error("NOREPLICAS")) }
+            script.advance(by: .milliseconds(10))
+            let before = script.asked[0]
+            let late = (1...5).map { _ in script.acquire() }
+            #expect(late.allSatisfy { script.refusal(of: $0) == nil })
+            script.advance(by: .zero)
+            script.reply(0, hasRecovered ? .granted : .error("NOREPLICAS"))
+            #expect(
+                late.allSatisfy { script.refusal(of: $0)?.reason == (hasRecovered ? .heldByAnother : .unavailable) })
+            #expect(script.asked[0] - before == 1)
+        }
+    }
+
     @Test("A writer that makes its last attempt keeps no reader out")
     func lastAttempt() {
         play(nodes: 1) { script in
