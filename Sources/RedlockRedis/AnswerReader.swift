@@ -27,8 +27,8 @@ struct AnswerReader {
     /// The number of pending commands ahead of an `AUTH` whose reply must be discarded (see ``skipNextExpected()``).
     /// Negative if no such `AUTH` is pending.
     private var answersBeforeSkip = -1
-    /// Whether the server accepts batches; false once a ``BatchScript`` has failed. A proxy may reject a script whose
-    /// keys are on different backend servers.
+    /// Whether the server accepts batches. False once a ``BatchScript`` has failed, unless the server was rejecting all
+    /// writes. For example, a proxy may reject a script whose keys are on different backend servers.
     private(set) var takesBatches = true
     var markerCheck: MarkerCheck?
 
@@ -116,7 +116,7 @@ struct AnswerReader {
     /// and then report their own errors.
     private mutating func readBatch(_ reply: Reply, of verb: Verb, count: Int, into answers: inout [Answer]) {
         guard case .list(let results) = reply, results.count == count else {
-            takesBatches = false
+            if !reply.rejectsAllWrites { takesBatches = false }
             for _ in 0..<count { add(.resendUnbatched(reason: NodeError(reply).text), to: &answers) }
             return
         }

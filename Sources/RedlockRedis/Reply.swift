@@ -29,6 +29,12 @@ extension Reply {
         return ["OOM", "BUSY", "LOADING", "MASTERDOWN"].contains(text.prefix { $0 != " " }) ? text : nil
     }
 
+    /// Whether this error describes the state of the server, so that any other write would have failed too.
+    var rejectsAllWrites: Bool {
+        guard case .error(let text) = self else { return false }
+        return transientError != nil || ["NOREPLICAS", "MISCONF", "READONLY"].contains(text.prefix { $0 != " " })
+    }
+
     /// Whether this is an authentication or permission error.
     var isDenial: Bool {
         guard case .error(let text) = self else { return false }

@@ -37,10 +37,7 @@ struct SendBuffer {
     /// Streams that have been flushed, kept to reuse their storage. The array never holds more streams than there are
     /// nodes.
     private var spare: [Stream] = []
-    /// The nodes that have rejected a ``BatchScript``.
-    ///
-    /// Batching stays off for these nodes even after a reconnect. Otherwise a batch of pending releases could be
-    /// rejected again, and newer acquires would overtake those releases.
+    /// The nodes that have rejected a ``BatchScript`` on their current connection.
     var refusingBatches = NodeSet()
     /// The nodes that still need a `TIME` command. The engine requests `TIME` for one node at a time, which would split
     /// the buffer that the nodes share. So the requests are collected here, and added as one command for all these
@@ -127,9 +124,10 @@ struct SendBuffer {
         return streams.count - 1
     }
 
-    /// Discards the buffered commands of a node. Call this when the node gets a new connection, which must not receive
-    /// commands that were meant for the old connection.
+    /// Forgets a node's old connection: the commands that were meant for it, and whether it rejected a batch. Call this
+    /// when the node gets a new connection.
     mutating func drop(_ node: Int) {
+        refusingBatches.remove(node)
         askedForClock.remove(node)
         for index in streams.indices { streams[index].nodes.remove(node) }
         streams.removeAll { $0.nodes.isEmpty }

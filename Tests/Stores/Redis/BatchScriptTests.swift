@@ -80,4 +80,26 @@ struct BatchScriptTests {
         #expect(answers.dropFirst(3).map(\.errorKind) == Array(repeating: .unknownScript, count: 4))
         #expect(!reader.takesBatches)
     }
+
+    @Test(
+        "An error that any write would get does not stop batching", arguments: ["NOREPLICAS x", "MISCONF x", "OOM x"])
+    func passingError(text: String) throws {
+        var reader = AnswerReader()
+        reader.expect([AnswerReader.Expectation(.verb(.release()), count: 3)])
+        var answers: [Answer] = []
+        try reader.read(.error(text), into: &answers)
+        #expect(answers.map(\.errorKind) == Array(repeating: .unknownScript, count: 3))
+        #expect(reader.takesBatches)
+    }
+
+    @Test("A new connection gets batches again")
+    func newConnection() {
+        var sendBuffer = SendBuffer()
+        sendBuffer.refusingBatches = NodeSet(first: 2)
+        sendBuffer.drop(0)
+        for command in commands(.release(), 4) { sendBuffer.add(command, for: NodeSet(first: 2)) }
+        var counts: [[Int32]] = [[], []]
+        _ = sendBuffer.handOut { counts[$0] = $2.map(\.count) }
+        #expect(counts == [[1, 3], [1, 1, 1, 1]])
+    }
 }
