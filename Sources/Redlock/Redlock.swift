@@ -139,7 +139,9 @@ public final class Redlock: Sendable {
                 let loop = try EventLoop(time: time)
                 let transport = makeTransport(loop, partition)
                 let names = isPartitioned ? nodes.map { "\($0)#\(partition)" } : nodes
-                let driver = Driver(transport, nodes: names, loop: loop, policy: policy, observers: observers)
+                let driver = Driver(
+                    transport, nodes: names, loop: loop, policy: policy, ttl: Nanoseconds(configuration.ttl),
+                    observers: observers)
                 try driver.start(connectingOnDemand: isPartitioned)
                 drivers.append(driver)
             }

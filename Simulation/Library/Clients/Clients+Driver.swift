@@ -192,10 +192,8 @@ extension Clients {
     private func trace(_ report: Report, client: Int, timeline: inout Timeline) {
         guard case .quarantined(let index, var quarantine) = report else { return }
         if options.runsJobs(client) {
-            let cause: DataLossMarker.Cause =
-                if case .dataLoss(let cause) = quarantine.reason { cause } else { .lostData }
             let times = options.quarantineTimes(of: client, ttl: options.ttl(of: client))
-            quarantine.until = quarantine.since + times.length(after: cause, for: .job)
+            quarantine.until = times.end(of: quarantine, for: .job)
         }
         timeline.trace(
             .quarantine, client: client, node: processes[client].view[index],

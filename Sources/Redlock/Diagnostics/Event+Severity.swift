@@ -19,7 +19,7 @@ extension Redlock.Event {
         case .queued, .attempt, .vote, .fencingTokenRaised, .retry, .acquired, .renewed, .repaired, .released: .debug
         case .refused: [.heldByAnother, .cancelled, .shutDown].contains(code) ? .debug : .error
         case .runSucceeded: code == nil ? .info : .error
-        case .runStarted, .runDelayed, .runInterrupted, .nodeConnected, .nodeResponsive, .nodeQuarantineEnded: .info
+        case .runStarted, .runDelayed, .runInterrupted, .nodeConnected, .nodeResponsive: .info
         case .lost, .runFailed, .noProgress: .error
         default: .warning
         }

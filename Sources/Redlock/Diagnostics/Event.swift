@@ -104,9 +104,6 @@ extension Redlock {
             /// its expiry. Holders renew their keys, or set them again. ``Event/reason`` has the details. Reported at
             /// most once a minute for each node.
             public static let nodeExpiresEarly = Kind(rawValue: "nodeExpiresEarly")
-            /// A quarantine ended, and the node grants locks again. Jobs have a longer quarantine by default, so they
-            /// may still have to wait.
-            public static let nodeQuarantineEnded = Kind(rawValue: "nodeQuarantineEnded")
             /// Two nodes in the list are the same server, so this node's vote does not count. ``Event/reason`` names
             /// the other node. Not reported again while the two nodes share that server.
             public static let sameServer = Kind(rawValue: "sameServer")
@@ -174,6 +171,8 @@ extension Redlock {
         public var retryIn: Duration?
         /// The node's remaining quarantine time, in ``Kind/nodeQuarantined``. Zero or more.
         public var quarantineEndsIn: Duration?
+        /// The remaining quarantine time for jobs and leaders with the client's TTL.
+        package var jobQuarantineEndsIn: Duration?
         /// How long this process is known to have been paused: 50 ms or more. Nil unless a pause explains the event.
         ///
         /// A pause means that the process was stopped, starved of CPU or suspended.
@@ -206,7 +205,8 @@ extension Redlock.Event: CustomStringConvertible {
             ("token", proposedFencingToken?.description),
             ("expires in", expiresIn?.millisecondsText),
             ("retrying in", retryIn?.millisecondsText),
-            ("for", quarantineEndsIn?.millisecondsText),
+            ("requests wait", quarantineEndsIn?.secondsText),
+            ("jobs and leaders wait", jobQuarantineEndsIn?.secondsText),
             ("waited", waited?.millisecondsText),
             ("held for", held?.millisecondsText),
         ]
@@ -221,4 +221,5 @@ extension Redlock.Event: CustomStringConvertible {
 
 extension Duration {
     fileprivate var millisecondsText: String { "\(Int((self / .milliseconds(1)).rounded())) ms" }
+    fileprivate var secondsText: String { "\(Nanoseconds(self).secondsRoundedUp) s" }
 }

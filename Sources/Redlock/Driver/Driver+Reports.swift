@@ -162,9 +162,8 @@ extension Driver {
         case .quarantined(let node, let quarantine):
             event = about(.nodeQuarantined, node: node)
             event?.quarantineEndsIn = until(quarantine.until)
+            event?.jobQuarantineEndsIn = until(jobQuarantines.end(of: quarantine, for: .job))
             event?.reason = quarantine.message
-        case .quarantineOver(let node):
-            event = about(.nodeQuarantineEnded, node: node)
         case .sameServer(let node, let first):
             event = about(.sameServer, node: node)
             event?.reason =

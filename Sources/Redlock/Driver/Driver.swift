@@ -75,6 +75,8 @@ final class Driver: @unchecked Sendable {
     private let inbox: Locked<Inbox>
     /// The node names, as shown in errors and events.
     let nodes: [String]
+    /// The quarantine times of a job with the client's TTL, for events.
+    let jobQuarantines: QuarantineTimes
     private let transport: any Transport
     private var engine: Engine
     private var wallClock: WallClockBesideBoot
@@ -118,10 +120,14 @@ final class Driver: @unchecked Sendable {
 
     /// Creates a driver, without starting its event loop or connecting.
     ///
-    /// - Parameter nodes: The node names for errors and events, in the same order as the transport's nodes.
+    /// - Parameters:
+    ///   - nodes: The node names for errors and events, in the same order as the transport's nodes.
+    ///   - ttl: The TTL of calls that pass none.
     init(
-        _ transport: any Transport, nodes: [String], loop: EventLoop, policy: Policy, observers: Observers
+        _ transport: any Transport, nodes: [String], loop: EventLoop, policy: Policy, ttl: Nanoseconds,
+        observers: Observers
     ) {
+        jobQuarantines = policy.times.raised(for: .job.outlasting(ttl))
         self.transport = transport
         self.nodes = nodes
         inbox = Locked(Inbox(nodes: nodes.count))

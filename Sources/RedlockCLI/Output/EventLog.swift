@@ -82,6 +82,7 @@ struct EventLog: Sendable {
             object.add("expires_in_us", value: event.expiresIn?.microseconds)
             object.add("retry_in_us", value: event.retryIn?.microseconds)
             object.add("quarantine_ends_in_us", value: event.quarantineEndsIn?.microseconds)
+            object.add("job_quarantine_ends_in_us", value: event.jobQuarantineEndsIn?.microseconds)
             object.add("waited_us", value: event.waited?.microseconds)
             object.add("held_us", value: event.held?.microseconds)
             object.add("pause_us", value: event.pause?.microseconds)

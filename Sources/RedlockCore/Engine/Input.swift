@@ -141,8 +141,8 @@ package enum Report: Sendable {
     case disconnected(node: Int, reason: String, retryAt: Instant)
     case stalled(node: Int)
     case answersAgain(node: Int)
+    /// A quarantine has begun. Its end is that for ``Workload/request``.
     case quarantined(node: Int, Quarantine)
-    case quarantineOver(node: Int)
     /// Warnings that keys may expire early on this node. Each node causes at most one warning per
     /// ``Limits/warningInterval``.
     ///

@@ -333,7 +333,7 @@ extension Node {
     func deadline(isHolding: Bool, policy: Policy) -> Instant {
         let ofDials = min(
             min(dialer.lateAt ?? .distantFuture, dialer.timeoutAt ?? .distantFuture), dialer.expiry(policy))
-        let inAnyState = min(ofDials, min(trust.deadline, outbox.unreplicatedUntil ?? .distantFuture))
+        let inAnyState = min(ofDials, min(trust.aliasEnd, outbox.unreplicatedUntil ?? .distantFuture))
         switch state {
         case .idle: return .distantFuture
         case .starting: return inAnyState
@@ -352,7 +352,6 @@ extension Node {
     ///   time out yet, because its reply may have arrived and still be unread.
     mutating func handleNextDue(isHolding: Bool, receivedUntil: Instant, into batch: inout Batch) -> Bool {
         if let end = outbox.unreplicatedUntil, end <= batch.now { outbox.unreplicatedUntil = nil }
-        if trust.endQuarantineIfOver(at: batch.now) { batch.report(.quarantineOver(node: index)) }
         dialer.markLate(at: receivedUntil)
         if let dial = dialer.markTimedOut(at: receivedUntil) {
             handleTimeout(of: dial, into: &batch)

@@ -31,7 +31,7 @@ struct QuarantineTests {
         for command in commands { cluster.nodes[0].command(command) }
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
         await (try redlock.acquire("resource", ttl: .seconds(3), waitingUpTo: .seconds(60), autoRenew: false)).release()
-        #expect(commands.isEmpty || events.events.contains { $0.kind == .nodeQuarantineEnded })
+        #expect(commands.isEmpty || events.events.contains { $0.kind == .nodeQuarantined })
         await redlock.shutdown()
         try await eventually("the record's end has come") {
             try await Redlock.firstAnswer(of: cluster.urls[0], quarantine: .seconds(3)) == "granted"

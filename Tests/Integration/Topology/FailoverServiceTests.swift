@@ -17,7 +17,7 @@ struct FailoverServiceTests {
             for index in 1...20 {
                 group.addTask {
                     try await redlock.withLock("item:\(index)", waitingUpTo: .zero) { _ in
-                        #expect(events.events.contains { $0.kind == .nodeQuarantineEnded })
+                        #expect(events.events.contains { $0.kind == .nodeQuarantined })
                     }
                 }
             }
@@ -50,7 +50,8 @@ struct FailoverServiceTests {
             await events.wait(for: .nodeQuarantined)
             try await Task.sleep(for: .seconds(4))
             cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "0")
-            await events.wait(for: .nodeQuarantineEnded)
+            // Another lock is granted only after the quarantine, by which time the holder must have restored its key.
+            try await redlock.withLock("other", waitingUpTo: .seconds(30)) { _ in }
         }
         await redlock.shutdown()
     }
@@ -60,7 +61,8 @@ struct FailoverServiceTests {
         let cluster = try await startCluster(nodes: 1, isInitialized: false)
         cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "1")
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
-        await events.wait(for: .nodeQuarantineEnded)
+        await events.wait(for: .nodeQuarantined)
+        try await Task.sleep(for: .seconds(3))
         let start = ContinuousClock.now
         cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "0")
         try await redlock.withLock("job", waitingUpTo: .seconds(30)) { _ in #expect(.now - start >= .seconds(3)) }

@@ -16,8 +16,8 @@ struct NodeTrust: Sendable {
     var alias: Alias?
     /// The last jump of the node's clock that started a quarantine.
     private var clockJump = (gain: Nanoseconds.zero, seenAt: Instant.distantPast)
-    /// The end time of the quarantine for ``Workload/request``. Nil once the end has been reported to observers.
-    private var quarantineEnd: Instant?
+    /// The end of the last reported quarantine, for ``Workload/request``.
+    private var quarantineEnd = Instant.distantPast
     private var warnings: Set<Warning> = []
     private var earlyExpiryReportedAt = Instant.distantPast
 
@@ -34,16 +34,6 @@ struct NodeTrust: Sendable {
     }
 
     var aliasEnd: Instant { alias?.until ?? .distantFuture }
-
-    /// The next time at which the node's quarantine ends or its ``Alias`` status must be checked again.
-    var deadline: Instant { min(aliasEnd, quarantineEnd ?? .distantFuture) }
-
-    /// Returns true once for each quarantine, at the first call after the quarantine has ended.
-    mutating func endQuarantineIfOver(at now: Instant) -> Bool {
-        guard let end = quarantineEnd, end <= now else { return false }
-        quarantineEnd = nil
-        return true
-    }
 
     /// The quarantine that stops the node from granting new locks at `instant`; nil if there is none.
     func quarantine(for workload: Workload, at instant: Instant, policy: Policy) -> Quarantine? {
@@ -140,7 +130,7 @@ struct NodeTrust: Sendable {
         // clock is ahead. The quarantine that starts here covers that risk.
         if lossTracker.seen?.incarnation != before.seen?.incarnation { clock = ClockWatch() }
         let isWorse = lossTracker.loss.cause > before.loss.cause
-        let isNew = quarantineEnd == nil || lossTracker.changeSeenAt != before.changeSeenAt || isWorse
+        let isNew = quarantineEnd <= batch.now || lossTracker.changeSeenAt != before.changeSeenAt || isWorse
         announceQuarantine(isNew: isNew, into: &batch)
     }
 

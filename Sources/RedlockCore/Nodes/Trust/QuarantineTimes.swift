@@ -80,6 +80,12 @@ package struct QuarantineTimes: Hashable, Sendable {
         }
     }
 
+    /// Returns the end of a quarantine for another workload.
+    package func end(of quarantine: Quarantine, for workload: Workload) -> Instant {
+        let cause: DataLossMarker.Cause = if case .dataLoss(let cause) = quarantine.reason { cause } else { .lostData }
+        return quarantine.since + length(after: cause, for: workload)
+    }
+
     /// The time within which a holder must notice a data loss and reclaim its key. It is at most 3 s, because other
     /// clients may use the default quarantine, which can end that soon.
     package var reaction: Nanoseconds { min(shortest, Self.standard.shortest) }

@@ -184,7 +184,7 @@ struct QuarantineTests {
         }
     }
 
-    @Test("The node grants at the end of the quarantine, and not before; both are reported")
+    @Test("The node grants at the end of the quarantine, and not before")
     func end() {
         Self.play { script in
             script[server: 0].marker = nil
@@ -192,9 +192,7 @@ struct QuarantineTests {
             #expect(!script.isGranted() && !script.operations(0).contains(.verb(.acquire(milliseconds: 10_000))))
             script.run(for: Nanoseconds(1))
             #expect(script.isGranted())
-            #expect(
-                script.inQuarantine == [0]
-                    && script.reports.count { if case .quarantineOver = $0 { true } else { false } } == 1)
+            #expect(script.inQuarantine == [0])
         }
     }
 
