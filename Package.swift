@@ -49,7 +49,7 @@ let library: [Target] = [
     .target(name: "RedlockJobs", dependencies: ["RedlockCore", "RedlockJSON"]),
     // The public API, and the driver of the core.
     .target(name: "Redlock", dependencies: base + ["RedlockJobs", "RedlockRedis", sql, etcd]),
-    .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockJobs", "RedlockRedis", sql, etcd]),
+    .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockJobs", "RedlockRedis"]),
     // What a node does with a command, for nodes in memory and for the simulator.
     .target(name: "RedlockNodeModel", dependencies: ["RedlockCore"]),
     .target(name: "RedlockTesting", dependencies: base + ["Redlock", "RedlockNodeModel"]),
@@ -219,6 +219,6 @@ if let folder = Context.environment["REDLOCK_MUTATED_SOURCES"] {
 if Context.environment["REDLOCK_FUZZER"] != nil {
     package.targets.append(
         .executableTarget(
-            name: "RedlockFuzzer", dependencies: ["RedlockAdmin", "RedlockCommandSupport"], path: "Tests/Fuzzer",
+            name: "RedlockFuzzer", dependencies: ["RedlockCLI"], path: "Tests/Fuzzer",
             swiftSettings: [.unsafeFlags(["-parse-as-library"])]))
 }

@@ -6,6 +6,7 @@ import RedlockRedis
 
 @testable import Redlock
 @testable import RedlockAdmin
+@testable import RedlockCLI
 @testable import RedlockCore
 
 // The readers of everything that comes from outside, for libFuzzer: `make fuzz`. None may trap, and none may pass a

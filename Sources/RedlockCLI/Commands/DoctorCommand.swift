@@ -1,4 +1,3 @@
-import RedlockAdmin
 import RedlockCommandSupport
 
 /// `redlock doctor`: reports the state of the nodes, the risks, and suggested fixes.

@@ -1,5 +1,4 @@
 import Redlock
-import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO

@@ -1,12 +1,12 @@
 import FoundationEssentials
 import Redlock
-import RedlockAdmin
 import RedlockHost
 import RedlockPlatform
 import RedlockServers
 import RedlockTestSupport
 import Testing
 
+@testable import RedlockCLI
 @testable import RedlockIntegrationSupport
 
 @Suite("redlock doctor", .throttled(.servers))

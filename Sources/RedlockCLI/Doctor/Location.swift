@@ -1,14 +1,14 @@
-package import RedlockCore
-package import RedlockIO
-package import RedlockRedis
+import RedlockCore
+import RedlockIO
+import RedlockRedis
 
 /// The Redis server that stores a node's keys. On a cluster, the locks are divided into partitions, and each partition
 /// has its own location.
-package struct Location: Sendable {
-    package let server: NodeAddress
-    package let keys: KeySpace
+struct Location: Sendable {
+    let server: NodeAddress
+    let keys: KeySpace
     /// The primary, and the Sentinel or cluster member that named it; nil if the node is a single server.
-    package let servers: Servers?
+    let servers: Servers?
 
     /// Finds the servers that store a node's keys, blocking the calling thread. A cluster has one location for each
     /// partition. Any other node has a single location.
@@ -63,20 +63,20 @@ package struct Location: Sendable {
 }
 
 /// The servers behind a node that is a set of Sentinels or a cluster.
-package struct TopologyReport: Sendable {
+struct TopologyReport: Sendable {
     /// Each partition's primary, and the hash tag that the client prepends to that partition's keys.
-    package var primaries: [(server: String, tag: String)] = []
+    var primaries: [(server: String, tag: String)] = []
     /// The number of shards in the cluster; nil for Sentinels.
-    package var shards: Int?
+    var shards: Int?
     /// The time for which the primary must be unresponsive before a failover begins; nil if the user may not read the
     /// setting.
-    package var detectionTime: Nanoseconds?
+    var detectionTime: Nanoseconds?
     /// The indices of the partitions that have no reachable primary.
-    package var missing: [Int] = []
+    var missing: [Int] = []
     /// The number of Sentinels in the URL that the other Sentinels cannot reach.
-    package var silentSentinels = 0
+    var silentSentinels = 0
 
-    package init() {}
+    init() {}
 
     /// Queries a Sentinel or a cluster member, blocking the calling thread. Returns nil if the node is a single server.
     init?(of node: NodeAddress, locations: [Location], until deadline: Int64) {

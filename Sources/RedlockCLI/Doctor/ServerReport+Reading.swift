@@ -1,4 +1,4 @@
-package import RedlockCore
+import RedlockCore
 import RedlockRedis
 
 // Parses a node's replies into a `ServerReport`. The only judgement made here is whether the node can vote, which is
@@ -8,7 +8,7 @@ extension ServerReport {
     /// Builds the report from a Redis server's raw replies.
     ///
     /// - Parameter policy: The policy of the lock's clients.
-    package init(_ answers: NodeAnswers, policy: Policy) {
+    init(_ answers: NodeAnswers, policy: Policy) {
         self.init()
         var info = InfoText("")
         // Parse only the INFO replies. In particular, skip the fourth reply, the data-loss marker. Anybody may have
@@ -115,7 +115,7 @@ extension ServerReport.Version {
         numbers = text.split(separator: ".").prefix(4).map { Int($0.prefix { $0.isNumber }) ?? 0 }
     }
 
-    package var text: String {
+    var text: String {
         numbers.isEmpty ? product : product + " " + numbers.map(String.init).joined(separator: ".")
     }
 }

@@ -2,7 +2,7 @@ import RedlockCore
 
 extension NodeFindings {
     /// Reports a server on which clients without a password can acquire and delete locks.
-    package static func access(_ server: ServerReport, host: String?) -> [Finding] {
+    static func access(_ server: ServerReport, host: String?) -> [Finding] {
         let risk = "Any client that reaches its port can take and delete locks."
         switch server.access {
         case .withPassword, nil: return []

@@ -1,8 +1,8 @@
-package import RedlockCore
+import RedlockCore
 
 extension Nanoseconds {
     /// The duration as short text in a suitable unit, rounded toward zero: `250 µs`, `1.25 ms`, `7.2 s`, `5 min`.
-    package var text: String {
+    var text: String {
         let magnitude = abs(count)
         let sign = count < 0 ? "-" : ""
         return switch magnitude {
@@ -19,7 +19,7 @@ extension Nanoseconds {
     }
 
     /// The duration as text in whole seconds. Rounds up, so that a remaining time is never shown as zero.
-    package var secondsText: String { "\(secondsRoundedUp) s" }
+    var secondsText: String { "\(secondsRoundedUp) s" }
 
     private static func hundredths(_ number: Int64) -> String {
         "\(number / 100).\(number % 100 < 10 ? "0" : "")\(number % 100)"
@@ -33,7 +33,7 @@ extension Nanoseconds {
 extension Double {
     /// The fraction as a percentage. The result is capped at one million per cent, because a server may report any
     /// value.
-    package var percent: String {
+    var percent: String {
         let limit = 1_000_000.0
         let figure = (self * 100).rounded()
         return abs(figure) <= limit ? "\(Int(figure)) %" : "more than \(Int(limit)) %"
@@ -42,7 +42,7 @@ extension Double {
 
 extension Int64 {
     /// The byte count as text in kB, MB or GB.
-    package var bytes: String {
+    var bytes: String {
         switch self {
         case ..<10_485_760: "\(self / 1_024) kB"
         case ..<10_737_418_240: "\(self / 1_048_576) MB"
@@ -53,7 +53,7 @@ extension Int64 {
 
 extension [String] {
     /// The strings joined as an English list: `a`, `a and b`, `a, b and c`.
-    package var enumeration: String {
+    var enumeration: String {
         count < 2 ? joined() : dropLast().joined(separator: ", ") + " and " + last!
     }
 }

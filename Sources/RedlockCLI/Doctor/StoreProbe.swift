@@ -1,10 +1,10 @@
-internal import RedlockCore
-package import RedlockIO
+import RedlockCore
+import RedlockIO
 import RedlockPlatform
-internal import RedlockRedis
+import RedlockRedis
 
 /// Creates the transport for nodes of any store.
-package typealias TransportMaker = @Sendable ([NodeAddress], EventLoop) -> any Transport
+typealias TransportMaker = @Sendable ([NodeAddress], EventLoop) -> any Transport
 
 /// A node's handshake and clock readings, collected through the same transport that clients use.
 struct StoreAnswers: Sendable {

@@ -3,8 +3,8 @@ import RedlockRedis
 
 /// An ACL permission that a lock client needs on a node. docs/operations/checklist.md has the same list as a line of an
 /// ACL file; a test compares the two.
-package struct Permission: Hashable, Sendable {
-    package enum Need: Hashable, Sendable {
+struct Permission: Hashable, Sendable {
+    enum Need: Hashable, Sendable {
         /// Without the permission, the node cannot vote.
         case vote
         /// Without the permission, locks work with restrictions.
@@ -14,12 +14,12 @@ package struct Permission: Hashable, Sendable {
     }
 
     /// The ACL rule that grants the permission, such as `+set`.
-    package let rule: String
-    package let need: Need
+    let rule: String
+    let need: Need
     /// The purpose of the permission, as a phrase that completes "this user is not allowed to …".
-    package let use: String
+    let use: String
     /// The consequence if the permission is missing.
-    package let loss: String
+    let loss: String
     /// The command that tests the permission. The command changes nothing, provided that its key does not exist.
     let trial: [String]
 
@@ -28,7 +28,7 @@ package struct Permission: Hashable, Sendable {
     private static let channel = "CHANNEL"
 
     /// All permissions except `+select`. Only a URL with a database needs `+select`, and connecting already tests it.
-    package static let all = [
+    static let all = [
         Permission(
             "+ping", need: .optional, use: "ping the node", loss: "Each connection adds an entry to ACL LOG.",
             trial: ["PING"]),
@@ -108,7 +108,7 @@ package struct Permission: Hashable, Sendable {
 }
 
 /// The result of testing one permission on a node.
-package enum PermissionVerdict: Hashable, Sendable {
+enum PermissionVerdict: Hashable, Sendable {
     case granted
     /// The user may not run the command, or the server does not support the command.
     case missing(String)

@@ -1,18 +1,18 @@
-package import RedlockCore
-package import RedlockIO
-internal import RedlockJobs
-package import RedlockPlatform
-package import RedlockRedis
+import RedlockCore
+import RedlockIO
+import RedlockJobs
+import RedlockPlatform
+import RedlockRedis
 
 #if Etcd
-internal import RedlockEtcd
+import RedlockEtcd
 #endif
 #if PostgreSQL || MySQL
-internal import RedlockSQL
+import RedlockSQL
 #endif
 
 /// Lists resource names by scanning the keys of all nodes in parallel. The search is read-only.
-package struct KeySearch: Sendable {
+struct KeySearch: Sendable {
     /// The approximate number of keys in one `SCAN` step. A step of this size keeps the node busy for about 1 ms.
     private static let keysPerStep = 1_000
 
@@ -26,10 +26,10 @@ package struct KeySearch: Sendable {
     private let limit: Int
     private let stepTimeout: Nanoseconds
     private let timeLimit: Nanoseconds
-    package var selection = Selection.locks
+    var selection = Selection.locks
 
     /// The kinds of keys to return. Excluded keys do not count toward the limit.
-    package enum Selection: Sendable {
+    enum Selection: Sendable {
         /// All keys that may be locks, including the locks of other libraries.
         case locks
         /// All keys that may be locks, plus fencing counters and all job records.
@@ -46,8 +46,7 @@ package struct KeySearch: Sendable {
     ///   - limit: The maximum number of names to return.
     ///   - stepTimeout: The timeout for each reply from a node.
     ///   - timeLimit: The timeout for the whole search.
-    package init(_ keySpaces: [KeySpace], prefix: [UInt8], limit: Int, stepTimeout: Nanoseconds, timeLimit: Nanoseconds)
-    {
+    init(_ keySpaces: [KeySpace], prefix: [UInt8], limit: Int, stepTimeout: Nanoseconds, timeLimit: Nanoseconds) {
         self.keySpaces = keySpaces
         keyPrefix = keySpaces[0].prefix
         self.prefix = keyPrefix + prefix
@@ -56,15 +55,15 @@ package struct KeySearch: Sendable {
         self.timeLimit = timeLimit
     }
 
-    package struct Report: Sendable {
+    struct Report: Sendable {
         /// The resource names found, sorted and without duplicates.
-        package var names: [[UInt8]] = []
+        var names: [[UInt8]] = []
         /// Whether ``names`` was truncated to the limit.
-        package var isCut = false
+        var isCut = false
         /// The nodes that were scanned completely.
-        package var searched = NodeSet()
+        var searched = NodeSet()
         /// One error message for each node that was not scanned completely.
-        package var failures: [String] = []
+        var failures: [String] = []
     }
 
     private struct NodeResult: Sendable {
@@ -73,7 +72,7 @@ package struct KeySearch: Sendable {
     }
 
     /// Searches the nodes, each on a thread of its own.
-    package func run(on addresses: [NodeAddress]) async throws(ThreadError) -> Report {
+    func run(on addresses: [NodeAddress]) async throws(ThreadError) -> Report {
         let deadline = BootClock.nanoseconds + timeLimit.count
         let (results, finished) = AsyncStream<(Int, NodeResult)>.makeStream()
         for (node, address) in addresses.enumerated() {

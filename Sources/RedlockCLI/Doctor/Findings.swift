@@ -2,8 +2,8 @@ import RedlockCore
 import RedlockIO
 
 /// Derives the findings about one node from its report. Each topic has its own function, independent of the others.
-package enum NodeFindings {
-    package static func all(_ report: NodeReport, expected: Expectations) -> [Finding] {
+enum NodeFindings {
+    static func all(_ report: NodeReport, expected: Expectations) -> [Finding] {
         var findings: [Finding]
         switch report.outcome {
         case .failure(let failure):

@@ -4,7 +4,7 @@ import RedlockRedis
 extension NodeFindings {
     /// Reports a Sentinel or a replica, because locks need a primary. Also reports the failover risk of a primary that
     /// has replicas.
-    package static func role(_ server: ServerReport, expected: Expectations) -> [Finding] {
+    static func role(_ server: ServerReport, expected: Expectations) -> [Finding] {
         switch server.mode {
         case .sentinel:
             return [
@@ -51,7 +51,7 @@ extension NodeFindings {
     }
 
     /// Reports the primaries behind a Sentinel set or a cluster, the effect of a failover, and any unreachable members.
-    package static func topology(_ server: ServerReport, expected: Expectations) -> [Finding] {
+    static func topology(_ server: ServerReport, expected: Expectations) -> [Finding] {
         guard let topology = server.topology else { return [] }
         let entries = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
         let kind = topology.shards.map { "a cluster of \($0) \($0 == 1 ? "shard" : "shards")" } ?? "a set of Sentinels"
@@ -88,7 +88,7 @@ extension NodeFindings {
         return findings
     }
 
-    package static func version(_ server: ServerReport) -> [Finding] {
+    static func version(_ server: ServerReport) -> [Finding] {
         guard let version = server.version, version.product == "Redis",
             version.numbers.lexicographicallyPrecedes(Expectations.oldestRedis)
         else { return [] }
@@ -103,7 +103,7 @@ extension NodeFindings {
     }
 
     /// Reports a server that cannot serve commands now, for example because it is loading its data.
-    package static func readiness(_ server: ServerReport) -> [Finding] { server.notReady.map { [finding($0)] } ?? [] }
+    static func readiness(_ server: ServerReport) -> [Finding] { server.notReady.map { [finding($0)] } ?? [] }
 }
 
 extension NodeFindings {

@@ -1,8 +1,8 @@
-package import RedlockCore
-package import RedlockRedis
+import RedlockCore
+import RedlockRedis
 
 /// The reason why a node could not be queried.
-package enum ProbeFailure: Error, Hashable, Sendable {
+enum ProbeFailure: Error, Hashable, Sendable {
     case connection(BlockingConnection.Failure)
     /// The host name lookup did not finish before the deadline.
     case lookUpTimedOut
@@ -23,7 +23,7 @@ package enum ProbeFailure: Error, Hashable, Sendable {
 }
 
 /// The raw replies of a Redis node to the doctor's commands.
-package struct NodeAnswers: Sendable {
+struct NodeAnswers: Sendable {
     /// The commands that the doctor sends in addition to a client's normal handshake.
     static let questions = [
         ["INFO", "cpu"], ["INFO", "stats"], ["INFO", "persistence"], ["CONFIG", "GET", "*appendfsync*"],
@@ -33,13 +33,13 @@ package struct NodeAnswers: Sendable {
     static let plainPortQuestion = ["CONFIG", "GET", "port"]
 
     /// One reading of the node's clock.
-    package struct ClockSample: Hashable, Sendable {
+    struct ClockSample: Hashable, Sendable {
         /// This machine's wall clock time when the command was sent, in microseconds.
-        package var sentAt: Int64
-        package var roundTrip: Nanoseconds
-        package var answer: Answer
+        var sentAt: Int64
+        var roundTrip: Nanoseconds
+        var answer: Answer
 
-        package init(sentAt: Int64, roundTrip: Nanoseconds, answer: Answer) {
+        init(sentAt: Int64, roundTrip: Nanoseconds, answer: Answer) {
             self.sentAt = sentAt
             self.roundTrip = roundTrip
             self.answer = answer
@@ -47,27 +47,27 @@ package struct NodeAnswers: Sendable {
     }
 
     /// The time at which the server info was received.
-    package var answeredAt: Instant
+    var answeredAt: Instant
     /// The replies to the handshake commands of ``ServerInfoReader``.
-    package var infoReplies: [Reply]
+    var infoReplies: [Reply]
     /// The replies to ``questions``.
-    package var info: [Reply]
+    var info: [Reply]
     /// The replies to the test commands of ``Permission/all``, in the same order.
-    package var permissions: [Reply]
+    var permissions: [Reply]
     /// The reply to a Lua script that declares the keys of a fenced lock, but changes nothing.
-    package var fencing: Reply?
-    package var clock: [ClockSample]
+    var fencing: Reply?
+    var clock: [ClockSample]
     /// The TLS version, the cipher and the server's certificates; nil for a connection without TLS.
-    package var tls: TLSPeer?
+    var tls: TLSPeer?
     /// The reply to ``plainPortQuestion``; nil for a connection without TLS.
-    package var plainPort: Reply?
+    var plainPort: Reply?
     /// Whether the URL has a password.
-    package var hasPassword: Bool
+    var hasPassword: Bool
     /// The reply that an unauthenticated client gets: the error if PING fails, or else the reply to DEL of a
     /// nonexistent key. Nil if the URL has no password, or if no reply was received.
-    package var stranger: Reply?
+    var stranger: Reply?
 
-    package init(
+    init(
         answeredAt: Instant, infoReplies: [Reply], info: [Reply], permissions: [Reply], clock: [ClockSample],
         hasPassword: Bool = false, stranger: Reply? = nil
     ) {

@@ -4,7 +4,7 @@ import RedlockIO
 extension NodeFindings {
     /// Reports a server that can lose writes in a crash. A job may then run again. If the quarantine is off, a lock may
     /// also get two holders.
-    package static func persistence(_ server: ServerReport, expected: Expectations) -> [Finding] {
+    static func persistence(_ server: ServerReport, expected: Expectations) -> [Finding] {
         guard server.mode != .sentinel, !server.persistence.isDurable, server.notReady == nil else {
             return []
         }
@@ -35,7 +35,7 @@ extension NodeFindings {
 
     /// Reports a node that a newly connected client would quarantine because it may have lost data. Also reports a node
     /// that withholds the server info that clients need to detect data loss.
-    package static func quarantine(_ server: ServerReport, expected: Expectations) -> [Finding] {
+    static func quarantine(_ server: ServerReport, expected: Expectations) -> [Finding] {
         // Skip replicas and Sentinels: they cannot be nodes at all, and another finding reports that.
         guard expected.policy.quarantines, server.isReplica != true, server.mode != .sentinel else {
             return []
@@ -112,7 +112,7 @@ extension NodeFindings {
     }
 
     /// Reports a server that may evict locks or run out of memory.
-    package static func memory(_ server: ServerReport) -> [Finding] {
+    static func memory(_ server: ServerReport) -> [Finding] {
         guard server.mode != .sentinel, server.notReady == nil else { return [] }
         let memory = server.memory
         var findings = [eviction(memory)].compactMap { $0 }
@@ -147,7 +147,7 @@ extension NodeFindings {
 
     /// Reports a server that rejects writes. Replicas, Sentinels and servers that are not ready are skipped, because
     /// other findings cover them.
-    package static func writing(_ server: ServerReport) -> [Finding] {
+    static func writing(_ server: ServerReport) -> [Finding] {
         guard let refusal = server.refusal, server.mode != .sentinel,
             server.isReplica != true, server.notReady == nil
         else { return [] }

@@ -1,14 +1,14 @@
-package import RedlockCore
-package import RedlockIO
-internal import RedlockPlatform
-package import RedlockRedis
+import RedlockCore
+import RedlockIO
+import RedlockPlatform
+import RedlockRedis
 
 #if PostgreSQL || MySQL
-internal import RedlockSQL
+import RedlockSQL
 #endif
 
 /// Collects the report on each node for `redlock doctor`. All nodes are queried in parallel, each on its own thread.
-package final class Examination: Sendable {
+final class Examination: Sendable {
     private typealias Outcome = Result<ServerReport, ProbeFailure>
 
     /// The extra time to wait after the deadline for threads that have not finished.
@@ -16,7 +16,7 @@ package final class Examination: Sendable {
 
     private let addresses: [NodeAddress]
     /// The old and the new node list while nodes are being replaced; see ``Quorum/init(nodes:lists:)``.
-    package let lists: [NodeSet]
+    let lists: [NodeSet]
     private let key: [UInt8]
     private let keySpaces: [KeySpace]
     private let timeout: Nanoseconds
@@ -29,7 +29,7 @@ package final class Examination: Sendable {
     ///   - key: A key that no client uses, on which the permissions are tested.
     ///   - makeTransport: Creates the same transport that a client would use.
     ///   - timeout: The total time that each node has to answer all commands. The nodes are queried in parallel.
-    package init(
+    init(
         _ urls: [String], replacing old: [String]?, tls: TLSSettings = TLSSettings(), key: [UInt8],
         keySpaces: [KeySpace] = [KeySpace()],
         timeout: Nanoseconds, makeTransport: @escaping TransportMaker
@@ -44,12 +44,12 @@ package final class Examination: Sendable {
     }
 
     /// The nodes cannot be examined, because this process cannot create a thread or a file descriptor.
-    package struct OutOfResources: Error, CustomStringConvertible {
-        package let description: String
+    struct OutOfResources: Error, CustomStringConvertible {
+        let description: String
     }
 
     /// Examines each node, and returns the reports in the order of the nodes.
-    package func run(_ expected: Expectations) async throws(OutOfResources) -> [NodeReport] {
+    func run(_ expected: Expectations) async throws(OutOfResources) -> [NodeReport] {
         let outcomes: Result<[Outcome], ThreadError> = await withCheckedContinuation { continuation in
             do throws(ThreadError) {
                 try startThread { [self] in continuation.resume(returning: runBlocking(expected.policy)) }

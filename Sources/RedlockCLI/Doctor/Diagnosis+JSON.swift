@@ -1,4 +1,3 @@
-import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO

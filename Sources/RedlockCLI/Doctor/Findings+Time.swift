@@ -1,7 +1,7 @@
 import RedlockCore
 
 extension NodeFindings {
-    package static func speed(_ server: ServerReport, expected: Expectations) -> [Finding] {
+    static func speed(_ server: ServerReport, expected: Expectations) -> [Finding] {
         var findings: [Finding] = []
         let trip = server.roundTrip
         let timeout = expected.policy.nodeTimeout
@@ -45,7 +45,7 @@ extension NodeFindings {
     /// Reports a node whose wall clock differs from this machine's. The offset itself is harmless, because key expiry
     /// depends only on the clock's rate. It is reported as a sign that NTP is not working, or that the clock will jump
     /// later.
-    package static func clock(_ server: ServerReport) -> [Finding] {
+    static func clock(_ server: ServerReport) -> [Finding] {
         guard let clock = server.clock else { return [] }
         let limit = Expectations.clockOffset
         if clock.atLeast > limit {

@@ -6,7 +6,7 @@ extension NodeFindings {
     private static let noVote = "Its vote does not count."
 
     /// Returns the finding for a node that could not be queried, with advice for the specific failure.
-    package static func unreachable(_ failure: ProbeFailure, expected: Expectations) -> Finding {
+    static func unreachable(_ failure: ProbeFailure, expected: Expectations) -> Finding {
         func finding(_ code: Finding.Code, _ seen: String, _ change: String, _ risk: String = noVote) -> Finding {
             Finding(.problem, code: code, seen: seen, risk: risk, change: change, costsVote: true)
         }

@@ -1,28 +1,28 @@
-package import RedlockCore
+import RedlockCore
 
 /// The result of `redlock doctor`: the report on each node, the findings, and whether the nodes can make a quorum.
-package struct Diagnosis: Sendable {
-    package enum Verdict: String, Hashable, Sendable {
+struct Diagnosis: Sendable {
+    enum Verdict: String, Hashable, Sendable {
         case fine
         case unknown
         case warnings
         case noQuorum
     }
 
-    package var reports: [NodeReport]
+    var reports: [NodeReport]
     /// The findings about single nodes, in node order, followed by the findings about the nodes as a set.
-    package var findings: [Finding]
+    var findings: [Finding]
     /// The node indices of each node list. There is one list, or the old and the new list while nodes are being
     /// replaced.
     private let lists: [NodeSet]
     private let needed: Quorum
     /// The addresses of the nodes that can vote. If several addresses lead to one server, only the first is included.
-    package var voters: [String]
+    var voters: [String]
 
     /// Derives the findings from the nodes' reports, and determines which nodes can vote.
     ///
     /// - Parameter lists: The old and the new node list while nodes are being replaced. Empty at other times.
-    package init(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet] = []) {
+    init(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet] = []) {
         self.reports = reports
         let all = NodeSet(first: reports.count)
         self.lists = lists.isEmpty ? [all] : lists
@@ -61,25 +61,25 @@ package struct Diagnosis: Sendable {
     }
 
     /// The minimum number of nodes that make a quorum.
-    package var quorum: Int { needed.least }
+    var quorum: Int { needed.least }
 
-    package var verdict: Verdict {
+    var verdict: Verdict {
         if !needed.isMet(by: votingNodes) { return .noQuorum }
         let severities = Set(findings.map(\.severity)).subtracting([.note])
         if severities.isEmpty { return .fine }
         return severities == [.unknown] ? .unknown : .warnings
     }
 
-    package func votes(_ node: String) -> Bool { voters.contains(node) }
-    package var voting: Int { voters.count }
+    func votes(_ node: String) -> Bool { voters.contains(node) }
+    var voting: Int { voters.count }
 
     /// The number of nodes that can fail without a loss of quorum, assuming that all nodes start out healthy.
-    package var tolerates: Int { needed.spare(among: NodeSet(first: reports.count)) }
+    var tolerates: Int { needed.spare(among: NodeSet(first: reports.count)) }
     /// The number of currently voting nodes that can fail without a loss of quorum.
-    package var toleratesMore: Int { needed.spare(among: votingNodes) }
+    var toleratesMore: Int { needed.spare(among: votingNodes) }
 
     /// A one-line summary: the number of nodes, the quorum, and the number of failures tolerated.
-    package var summary: String {
+    var summary: String {
         let silent = reports.count - voting
         let set = lists.map { list in
             "\(list.count == 1 ? "1 node" : "\(list.count) nodes"), quorum \(Rules.quorum(of: list.count))"
@@ -99,5 +99,5 @@ package struct Diagnosis: Sendable {
 }
 
 extension Diagnosis.Verdict {
-    package var text: String { self == .noQuorum ? "no quorum" : rawValue }
+    var text: String { self == .noQuorum ? "no quorum" : rawValue }
 }

@@ -1,52 +1,52 @@
-package import RedlockCore
-package import RedlockIO
-package import RedlockRedis
+import RedlockCore
+import RedlockIO
+import RedlockRedis
 
 /// Deletes old fencing counters on one node, step by step, for `redlock admin forget-counters`.
 ///
 /// Each step is one Lua script, which raises the node's low-water mark (the lower bound for new fencing tokens) before
 /// it deletes anything. So the removal may stop after any step, may be repeated, and may run while locks are in use.
-package struct CounterRemoval: Sendable {
+struct CounterRemoval: Sendable {
     /// The approximate number of keys in one step. A step of this size keeps the node busy for at most 1 to 2 ms.
-    package static let keysPerStep = 500
+    static let keysPerStep = 500
     /// The timeout for one step (one page of keys).
-    package static let stepTimeout = Nanoseconds.seconds(10)
+    static let stepTimeout = Nanoseconds.seconds(10)
 
     /// Counters up to this value are deleted. Counters are timestamps, in microseconds since 1970.
-    package var cutoff: Int64
+    var cutoff: Int64
     /// The age that a counter must reach before it can be deleted. The node limits ``cutoff`` to its own current time
     /// minus this age.
-    package var age: Nanoseconds
+    var age: Nanoseconds
     /// The key prefixes whose counters are deleted, each with its hash tag, if any.
-    package var keySpaces = [KeySpace()]
+    var keySpaces = [KeySpace()]
     /// Whether this is a dry run, which counts the counters but changes nothing.
-    package var isDry = false
+    var isDry = false
     /// The maximum number of keys that are scanned per second.
-    package var rate = 20_000
+    var rate = 20_000
 
-    package init(cutoff: Int64, age: Nanoseconds) {
+    init(cutoff: Int64, age: Nanoseconds) {
         self.cutoff = cutoff
         self.age = age
     }
 
     /// The result of the removal on one node.
-    package struct Report: Hashable, Sendable {
+    struct Report: Hashable, Sendable {
         /// The node's low-water mark (the lower bound for new fencing tokens) after the removal. A dry run reports the
         /// value that a real run would set.
-        package var lowWaterMark: Int64 = 0
-        package var counters: Int64 = 0
-        package var deleted: Int64 = 0
+        var lowWaterMark: Int64 = 0
+        var counters: Int64 = 0
+        var deleted: Int64 = 0
         /// The number of counters that are kept because their values are implausibly large.
-        package var implausible: Int64 = 0
+        var implausible: Int64 = 0
         /// The number of keys that have the suffix of a fencing counter, but hold no number or cannot be read by the
         /// user. These keys are kept.
-        package var others: Int64 = 0
+        var others: Int64 = 0
         /// The number of counters that are kept because their keys have a hash tag that the prefix lacks.
-        package var otherTags: Int64 = 0
+        var otherTags: Int64 = 0
         /// The reason why the removal stopped early; nil if all keys were checked.
-        package var failure: String?
+        var failure: String?
 
-        package init() {}
+        init() {}
     }
 
     /// Removes counters from one node. Blocks the calling thread.
@@ -54,7 +54,7 @@ package struct CounterRemoval: Sendable {
     /// - Parameters:
     ///   - pause: Sleeps between two steps for the given time. Returns false to stop the removal.
     ///   - progress: Called after each step.
-    package func run(
+    func run(
         on address: NodeAddress, pause: (Nanoseconds) -> Bool, progress: (Report) -> Void
     ) -> Report {
         var report = Report()

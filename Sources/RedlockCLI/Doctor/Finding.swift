@@ -1,8 +1,8 @@
-package import RedlockCore
+import RedlockCore
 
 /// One item of the doctor's output: an observation about the nodes, the risk, and the recommended change.
-package struct Finding: Hashable, Sendable {
-    package enum Severity: String, Hashable, Sendable, CaseIterable {
+struct Finding: Hashable, Sendable {
+    enum Severity: String, Hashable, Sendable, CaseIterable {
         /// Locking is impaired now: a node's vote is missing, or may be wrong.
         case problem
         /// Locking is at risk, or some locks or features are already impaired.
@@ -14,7 +14,7 @@ package struct Finding: Hashable, Sendable {
     }
 
     /// The machine-readable identifier of a finding.
-    package enum Code: String, Hashable, Sendable, CaseIterable {
+    enum Code: String, Hashable, Sendable, CaseIterable {
         // The node cannot be queried.
         case nameUnknown, refused, unreachable, timedOut, hung, turnedAway, signIn, database, connectionLost, notRedis
         // The TLS connection cannot be established.
@@ -44,19 +44,19 @@ package struct Finding: Hashable, Sendable {
         case noQuorum, noSpare, sameServer, sameHost, evenNumber, ownClockOff
     }
 
-    package var severity: Severity
-    package var code: Code
+    var severity: Severity
+    var code: Code
     /// The nodes that the finding is about; empty if it is about the node list as a whole.
-    package var nodes: [String]
+    var nodes: [String]
     /// The observation, as a clause such as "the server is a replica".
-    package var seen: String
-    package var risk: String
+    var seen: String
+    var risk: String
     /// The change that the operator should make.
-    package var change: String
+    var change: String
     /// Whether this finding prevents the node from voting.
-    package var costsVote: Bool
+    var costsVote: Bool
 
-    package init(
+    init(
         _ severity: Severity, code: Code, seen: String, risk: String, change: String, costsVote: Bool = false,
         nodes: [String] = []
     ) {
@@ -71,28 +71,28 @@ package struct Finding: Hashable, Sendable {
 }
 
 /// The client settings and the thresholds against which the doctor checks the nodes.
-package struct Expectations: Sendable {
-    package var policy = Policy(stores: [.redis])
-    package var ttl = Settings.defaultTTL
+struct Expectations: Sendable {
+    var policy = Policy(stores: [.redis])
+    var ttl = Settings.defaultTTL
     /// The total time that each node had to answer the doctor's commands.
-    package var timeout = Nanoseconds.seconds(3)
+    var timeout = Nanoseconds.seconds(3)
     /// The key on which the permissions were tested, for display.
-    package var key = ""
+    var key = ""
     /// Whether the operator specified the clients' key prefix. If so, ``key`` starts with that prefix.
-    package var knowsPrefix = false
+    var knowsPrefix = false
 
     /// The maximum offset expected of an NTP-synchronized wall clock. The doctor warns about a larger offset.
-    package static let clockOffset = Nanoseconds.milliseconds(100)
+    static let clockOffset = Nanoseconds.milliseconds(100)
     /// A node is reported as slow if fewer than this many round trips fit into the node timeout.
-    package static let roundTripsPerTimeout: Int64 = 5
+    static let roundTripsPerTimeout: Int64 = 5
     /// A server is reported as busy if its event loop works for more than this fraction of the time.
-    package static let loopShare = 0.7
+    static let loopShare = 0.7
     /// Memory is reported as nearly full once its usage reaches this fraction of `maxmemory`.
-    package static let memoryShare = 0.9
+    static let memoryShare = 0.9
     /// The doctor warns about a certificate that expires within this time.
-    package static let certificateLeft = Nanoseconds.seconds(30 * 86_400)
+    static let certificateLeft = Nanoseconds.seconds(30 * 86_400)
     /// The first Redis version with ACL users.
-    package static let oldestRedis = [6, 0]
+    static let oldestRedis = [6, 0]
 
-    package init() {}
+    init() {}
 }

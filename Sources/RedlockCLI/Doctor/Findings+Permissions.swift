@@ -2,7 +2,7 @@ import RedlockCore
 
 extension NodeFindings {
     /// Reports the permissions that the URL's user lacks on the node.
-    package static func permissions(_ server: ServerReport, expected: Expectations) -> [Finding] {
+    static func permissions(_ server: ServerReport, expected: Expectations) -> [Finding] {
         // Skip a Sentinel: it lacks most commands, and another finding already reports that the node is a Sentinel.
         guard server.mode != .sentinel else { return [] }
         var findings: [Finding] = []
