@@ -113,12 +113,12 @@ public final class Redlock: Sendable {
         nodes: [String], databases: [String], lists: [NodeSet] = [], stores: [Capabilities]? = nil,
         hasChangingCredentials: Bool = false,
         configuration: Configuration,
-        time: TimeSource = .machine,
+        time: any TimeSource = MachineTime(),
         makeTransport: (EventLoop, _ partition: Int) -> any Transport
     ) throws(RedlockError) {
         try configuration.checkRanges()
         var settings = configuration.settings
-        if case .manual = time { settings.awaitsOutboxes = false }
+        settings.awaitsOutboxes = time.timing.awaitsOutboxes
         let stores = stores ?? nodes.map { _ in .memory }
         let policy = Policy(settings, stores: stores, lists: lists)
         self.lists = lists
@@ -314,7 +314,7 @@ extension Redlock {
         try WaitScope.check()
         let request = LockRequest()
         driver.post(.acquire(request, resource, details))
-        await WaitScope.suspend(interrupt: { request.cancel(at: driver) }) { request.suspend($0) }
+        await WaitScope.suspend(on: driver.time, interrupt: { request.cancel(at: driver) }) { request.suspend($0) }
         let lease: Held
         do {
             lease = try request.takeLease(
@@ -396,6 +396,6 @@ extension Redlock {
     public func shutdown() async {
         for driver in drivers { driver.post(.shutdown(nil)) }
         guard !HeldLeases.ofThisTask.contains(where: { $0.redlock === self }) else { return }
-        for driver in drivers { await Suspension.wait { driver.post(.shutdown($0)) } }
+        for driver in drivers { await Suspension.wait(on: driver.time) { driver.post(.shutdown($0)) } }
     }
 }

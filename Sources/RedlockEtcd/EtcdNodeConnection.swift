@@ -22,7 +22,7 @@ final class EtcdNodeConnection {
     let search: EtcdSearch
     /// The ``EtcdSession`` for the cluster member that `search` selected.
     private(set) var session: EtcdSession?
-    private let time: TimeSource
+    private let time: any TimeSource
     private let handler: (ConnectionEvent) -> Void
     private var phase = Phase.connecting
     private var queue = EtcdQueue(voteTime: nil, revision: 0)

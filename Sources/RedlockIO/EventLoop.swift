@@ -31,7 +31,7 @@ internal import RedlockPlatform
     /// Maximum number of events per iteration. Further events are handled in the next iteration.
     private static let eventsPerIteration = 64
 
-    package let time: TimeSource
+    package let time: any TimeSource
     private let poller: Poller
     /// Whether a wake-up is already pending, in which case ``wakeNow()`` skips the system call.
     private let isWoken = Locked(false)
@@ -63,7 +63,7 @@ internal import RedlockPlatform
         package var description: String
     }
 
-    package init(time: TimeSource = .machine) throws(SystemError) {
+    package init(time: any TimeSource = MachineTime()) throws(SystemError) {
         guard let poller = Poller() else {
             throw SystemError(description: "cannot create the event loop: \(describeError(errno))")
         }
@@ -93,7 +93,7 @@ extension EventLoop {
         self.onIteration = onIteration
         do throws(ThreadError) {
             try startThread("redlock-loop") { [self] in run() }
-            if case .manual(let time) = time { time.register(self) }
+            time.attach(self)
         } catch {
             // The handlers retain the owner of this loop, so clear them to break the reference cycle.
             self.onTimer = {}
@@ -134,7 +134,7 @@ extension EventLoop {
         onTimer = {}
         onIteration = {}
         delayedActions = []
-        if case .manual(let time) = time { time.forget(self) }
+        time.detach(self)
     }
 
     private func takeActions() -> [@Sendable () -> Void] {
@@ -263,16 +263,14 @@ extension EventLoop {
     package func wake(at time: Int64) {
         if let timerDeadline, timerDeadline <= time { return }
         timerDeadline = time
-        if case .manual(let source) = self.time {
-            // If the time has already passed, fire the timer now instead of waiting for the test to advance the clock.
-            if time <= source.nanoseconds { perform { [self] in handleManualTimer() } }
-            return source.wake(self, at: time)
-        }
-        poller.setTimer(at: time)
+        self.time.setTimer(of: self, at: time)
     }
 
-    /// Called by a manual clock at the time that ``wake(at:)`` set.
-    func handleManualTimer() {
+    /// Sets the operating system's timer, for a time source that follows the machine's clock.
+    func setSystemTimer(at time: Int64) { poller.setTimer(at: time) }
+
+    /// Handles the expiry of the timer, for a time source that keeps the timer itself.
+    package func expireTimer() {
         timerDeadline = nil
         servedAt = time.nanoseconds
         onTimer()

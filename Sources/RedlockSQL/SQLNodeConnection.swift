@@ -26,7 +26,7 @@ final class SQLNodeConnection {
     }
 
     private let connection: any SQLConnection
-    private let time: TimeSource
+    private let time: any TimeSource
     private let handler: (ConnectionEvent) -> Void
     private var phase = Phase.connecting
     private var queue: [SQLCommandPlan] = []

@@ -65,7 +65,7 @@ public final class InMemoryNodes: Sendable {
     }
 
     let state: Locked<State>
-    let time: TimeSource
+    let time: any TimeSource
     let keepsKeys: Bool
 
     /// Creates nodes that are running and initialized, so they grant locks immediately.
@@ -77,8 +77,7 @@ public final class InMemoryNodes: Sendable {
     ///     and starts a quarantine. Holders then restore their keys, and new locks wait until the quarantine ends.
     public init(_ count: Int, clock: ManualClock? = nil, keepsKeys: Bool = true) {
         precondition((1...Limits.nodes).contains(count), "expected 1 to \(Limits.nodes) nodes, got \(count)")
-        let time = clock.map { TimeSource.manual($0.time) } ?? .machine
-        self.time = time
+        time = clock?.time ?? MachineTime()
         self.keepsKeys = keepsKeys
         var node = Node()
         // Mark the node as initialized, as `redlock init` does. Otherwise clients would suspect that the empty node has

@@ -1,5 +1,3 @@
-package import RedlockIO
-
 /// A clock that a test advances manually, for ``InMemoryNodes`` and every `Redlock` on them.
 ///
 /// A test can let a 30 s lease run out without waiting in real time:

@@ -19,7 +19,7 @@ extension Redlock {
         }
         var reports: [[Result<KeyReport, Vote.Failure>]] = keys.map { _ in [] }
         for (indices, promise) in adminRequests {
-            let answers = await promise.wait {}
+            let answers = await promise.wait(on: driver.time)
             let now = driver.clock.now()
             for (position, index) in indices.enumerated() {
                 reports[index] = answers.map { $0.report(onKey: position, at: now) }
@@ -51,7 +51,7 @@ extension Redlock {
 extension Driver {
     func adminRequest(_ adminRequest: AdminRequest) async -> [AdminRequest.Answers] {
         let promise = ReplyPromise<[AdminRequest.Answers]>()
-        return await promise.wait { post(.adminRequest(adminRequest, promise)) }
+        return await promise.wait(on: time) { post(.adminRequest(adminRequest, promise)) }
     }
 }
 

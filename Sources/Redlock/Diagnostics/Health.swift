@@ -63,7 +63,7 @@ extension Redlock {
 extension Driver {
     fileprivate func health(trial: [AdminRequest.Answers]? = nil) async -> Health {
         let promise = ReplyPromise<Health>()
-        return await promise.wait { post(.health(trial: trial, promise)) }
+        return await promise.wait(on: time) { post(.health(trial: trial, promise)) }
     }
 
     fileprivate func healthAfterTrialWrite() async -> Health {

@@ -66,7 +66,8 @@ final class Driver: @unchecked Sendable {
     }
 
     let clock: MonotonicClock
-
+    var time: any TimeSource { loop.time }
+    private let lateWrite: Nanoseconds
     let loop: EventLoop
     let observers: Observers
     /// The number of calls of `lead` that have not returned.
@@ -88,7 +89,7 @@ final class Driver: @unchecked Sendable {
     /// The directives that the engine has returned. Empty except while the driver is carrying them out.
     private var directives: [Directive] = []
     /// The time at which the engine first ran after the last socket flush; nil if it has not run yet. If the next flush
-    /// is late (`Limits.lateWrite`), the delay does not count against the nodes.
+    /// is late (`Timing.lateWrite`), the delay does not count against the nodes.
     private var unwrittenSince: Instant?
     var callers = Callers()
     /// The callers whose acquire or release has finished in the current batch of inputs. All are resumed together at
@@ -130,7 +131,8 @@ final class Driver: @unchecked Sendable {
         jobQuarantines = policy.times.raised(for: .job.outlasting(ttl))
         self.transport = transport
         self.nodes = nodes
-        inbox = Locked(Inbox(nodes: nodes.count))
+        inbox = Locked(Inbox(nodes: nodes.count, gatheringTime: loop.time.timing.gatheringTime))
+        lateWrite = loop.time.timing.lateWrite
         self.loop = loop
         clock = MonotonicClock(loop.time)
         self.observers = observers
@@ -166,7 +168,7 @@ final class Driver: @unchecked Sendable {
     }
 
     /// Tells the ``Inbox`` that a task has resumed after its acquire or release. The inbox waits up to
-    /// ``Inbox/gatheringTime`` for all such tasks, so that their next messages form one batch.
+    /// `Timing.gatheringTime` for all such tasks, so that their next messages form one batch.
     func callerContinues() {
         if inbox.withLock({ $0.countCaller() }) { loop.wakeNow() }
     }
@@ -310,9 +312,8 @@ extension Driver {
     }
 
     private func resumeAnswered() {
-        // Tell the inbox to wait for these callers, so that their next commands share one socket write. Skip this with
-        // a test's manual clock, because the wait might never time out.
-        if !clock.isManual { inbox.withLock { $0.expect(callers: answered.count, at: clock.now()) } }
+        // Tell the inbox to wait for these callers, so that their next commands share one socket write.
+        inbox.withLock { $0.expect(callers: answered.count, at: clock.now()) }
         for caller in answered { caller.resume() }
         answered.empty()
     }
@@ -321,7 +322,7 @@ extension Driver {
     private func endIteration() {
         guard !isClosed else { return }
         transport.flush()
-        if let start = unwrittenSince.take(), !clock.isManual, clock.now() - start >= Limits.lateWrite {
+        if let start = unwrittenSince.take(), clock.now() - start >= lateWrite {
             engine.recordLateWrite(batchesSince: start, at: clock.now())
         }
         // Check whether all votes have finished by polling the dispatch group. `notify` would start Dispatch's thread

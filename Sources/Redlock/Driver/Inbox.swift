@@ -6,9 +6,6 @@ internal import RedlockCore
 /// one command. When the driver resumes several tasks together, they post their next messages one after the other, and
 /// each message would cause a separate write. So the inbox holds messages back until all of these tasks have run.
 struct Inbox {
-    /// The maximum time that the inbox holds messages back for resumed tasks. Without a limit, one task that waits for
-    /// a busy actor would delay all messages.
-    static let gatheringTime = Nanoseconds.milliseconds(1)
     /// With at least this many messages, the inbox waits for the last resumed task to post its message. A smaller
     /// batch is sent as soon as that task starts running.
     static let manyMessages = 16
@@ -18,6 +15,8 @@ struct Inbox {
 
     /// The number of messages in a full batch. A full batch is never held back, so that the nodes do not sit idle.
     private let waveSize: Int
+    /// The maximum time that the inbox holds messages back for resumed tasks.
+    private let gatheringTime: Nanoseconds
     /// Whether the event loop has stopped. From then on, the thread that posts a message also drains the inbox.
     private(set) var isClosed = false
     private var messages: [Driver.Message] = []
@@ -29,7 +28,10 @@ struct Inbox {
     /// The time by which ``take(at:into:)`` must be called; nil if messages are not being held back.
     private(set) var deadline: Instant?
 
-    init(nodes: Int = 1) { waveSize = Self.messagesPerWave * nodes }
+    init(nodes: Int, gatheringTime: Nanoseconds) {
+        waveSize = Self.messagesPerWave * nodes
+        self.gatheringTime = gatheringTime
+    }
 
     private var count: Int { messages.count + acquires.count }
 
@@ -47,8 +49,8 @@ struct Inbox {
     /// Records that `count` callers are about to be resumed. If several are expected, the inbox holds messages back
     /// until they have run.
     mutating func expect(callers count: Int, at now: @autoclosure () -> Instant) {
-        guard !isClosed, count > 1 || resumed > 0 else { return }
-        if deadline == nil { deadline = now() + Self.gatheringTime }
+        guard !isClosed, gatheringTime > .zero, count > 1 || resumed > 0 else { return }
+        if deadline == nil { deadline = now() + gatheringTime }
         resumed += count
     }
 

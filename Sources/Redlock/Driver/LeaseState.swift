@@ -84,7 +84,7 @@ extension LeaseState {
     /// Registers a handler that is called once: with the error if the lease is lost, or with nil when the release
     /// begins. If either has already happened, the handler is called immediately.
     ///
-    /// The handler may run on the event loop, so it must not run user code: see ``Lease/cancelAtLoss(_:)``.
+    /// The handler may run on the event loop, so it must not run user code.
     @discardableResult
     func onLoss(_ handler: @escaping LossHandler) -> UInt64 {
         let (id, outcome): (UInt64, RedlockError??) = withLock { state in

@@ -1,3 +1,4 @@
+internal import RedlockIO
 internal import RedlockPlatform
 
 /// A one-shot promise: one task waits for one answer, which usually comes from the event loop.
@@ -8,17 +9,17 @@ struct ReplyPromise<Value: Sendable>: Sendable {
     private let state = Locked(AnswerState<Value>.empty)
 
     /// Calls `body`, which typically sends the request, and waits for the answer. Must be called only once.
-    func wait(_ body: () -> Void = {}) async -> Value {
-        await Suspension.wait { caller in
+    func wait(on time: any TimeSource, _ body: () -> Void = {}) async -> Value {
+        await Suspension.wait(on: time) { caller in
             state.withLock { $0.suspend(caller) } ? body() : caller.resumeHere()
         }
         return state.withLock { $0.take() }
     }
 
-    /// Waits like ``wait(_:)``, but returns the result of `fallback` if the task is cancelled.
-    func waitCancellably(or fallback: @Sendable () -> Value, _ body: () -> Void = {}) async -> Value {
+    /// Waits like ``wait(on:_:)``, but returns the result of `fallback` if the task is cancelled.
+    func waitCancellably(on time: any TimeSource, or fallback: @Sendable () -> Value, _ body: () -> Void = {}) async -> Value {
         await withTaskCancellationHandler {
-            await wait(body)
+            await wait(on: time, body)
         } onCancel: {
             let value = fallback()
             state.withLock { $0.fill(value) }?.resumeHere()

@@ -7,7 +7,7 @@ internal import RedlockPlatform
 /// down. In tests, the manual clock can also tell that the task is waiting.
 final class Sleep: Sendable {
     let end: Instant
-    /// Whether the sleep ends when its task is cancelled. If true, a sleep begun during a shutdown ends at once.
+    /// Whether the sleep ends when its task is cancelled, or the client begins to shut down.
     let isInterruptible: Bool
     /// A callback that runs on the event loop when the timer expires. Not called if the sleep is interrupted.
     fileprivate let onExpiry: @Sendable () -> Void
@@ -23,7 +23,8 @@ final class Sleep: Sendable {
     /// the ``WaitScope``. Must be called only once.
     func wait(on driver: Driver) async {
         driver.post(.sleep(self))
-        await WaitScope.suspend(interrupt: { if self.isInterruptible { driver.post(.cancelSleep(self)) } }) { caller in
+        let interrupt: @Sendable () -> Void = { if self.isInterruptible { driver.post(.cancelSleep(self)) } }
+        await WaitScope.suspend(on: driver.time, interrupt: interrupt) { caller in
             if !state.withLock({ $0.suspend(caller) }) { caller.resumeHere() }
         }
     }
@@ -59,19 +60,20 @@ struct SleepTimers {
         }
     }
 
-    private mutating func interruptAll() {
-        while let sleep = running.take(dueAt: .distantFuture) { sleep.finish() }
-    }
-
-    /// Ends all running sleeps. From now on, a new sleep with `isInterruptible` ends immediately.
+    /// Ends all sleeps with `isInterruptible`, now and from now on.
     mutating func shutDown() {
         isShuttingDown = true
-        interruptAll()
+        addAllAgain()
     }
 
-    /// Ends all running sleeps. From now on, every new sleep ends immediately.
+    /// Ends all sleeps, now and from now on.
     mutating func close() {
         isClosed = true
-        interruptAll()
+        addAllAgain()
+    }
+
+    private mutating func addAllAgain() {
+        var earlier = exchange(&running, with: TimerHeap())
+        while let sleep = earlier.take(dueAt: .distantFuture) { add(sleep) }
     }
 }

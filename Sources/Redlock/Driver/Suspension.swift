@@ -5,18 +5,16 @@ internal import RedlockPlatform
 struct Suspension: Sendable {
     private let continuation: CheckedContinuation<Void, Never>
     private let isCancelled: Locked<Bool>
-    private let paced: PacedTask?
+    private let willResume: (@Sendable () -> Void)?
 
     /// Suspends the task, and passes `body` the handle that resumes it. Cancellation does not end the wait.
     ///
     /// - Parameter onCancel: Called if the task is cancelled.
-    static func wait(onCancel: @Sendable () -> Void = {}, _ body: (Suspension) -> Void) async {
+    static func wait(on time: any TimeSource, onCancel: @Sendable () -> Void = {}, _ body: (Suspension) -> Void) async {
         let isCancelled = Locked(false)
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                let paced = PacedTask.current
-                body(Suspension(continuation: continuation, isCancelled: isCancelled, paced: paced))
-                paced?.suspend()
+                time.suspendTask { body(Suspension(continuation: continuation, isCancelled: isCancelled, willResume: $0)) }
             }
         } onCancel: {
             isCancelled.withLock { $0 = true }
@@ -29,7 +27,7 @@ struct Suspension: Sendable {
     /// A cancelled task is resumed from a side thread, because the user's cancellation handlers may still be running,
     /// and the Swift runtime blocks the resuming thread until they finish.
     func resume() {
-        paced?.resume()
+        willResume?()
         if isCancelled.withLock({ $0 }) {
             SideThreads.shared.run { continuation.resume() }
         } else {
@@ -40,7 +38,7 @@ struct Suspension: Sendable {
     /// Resumes the task from the current thread. Call this only from the task itself or its cancellation handlers,
     /// never from the event loop.
     func resumeHere() {
-        paced?.resume()
+        willResume?()
         continuation.resume()
     }
 }

@@ -21,7 +21,7 @@ struct WallClockBesideBoot: Sendable {
     /// The wall clock minus the boot clock at the last reading, in microseconds.
     private var lead: Int64?
 
-    init(_ source: TimeSource = .machine) {
+    init(_ source: any TimeSource) {
         self.init(wall: { source.wallMicroseconds }, boot: { source.nanoseconds })
     }
 

@@ -50,7 +50,7 @@ extension Redlock {
             policy: policy, configuration: configuration)
         request.rules.scheduledSince = start
         request.rules.retryMode = .endless
-        try await PacedTask.run(on: driver.loop.time, isolation: isolation) {
+        try await driver.time.run(.schedule, isolation: isolation) {
             while true {
                 if let setback = try await attemptRun(&request, kind: kind, isolation: isolation, body),
                     case .retry(let delay) = request.rules.nextStep(after: setback, at: driver.clock.wallMilliseconds)
@@ -79,9 +79,7 @@ extension Redlock {
                 reason: "run \(attempt.run.name) has not ended, and the next run is due")
             defer { holder.lease.driver.post(.cancelSleep(timer)) }
             let end = await work(on: attempt, as: holder, timeLimit: request.timeLimit, isolation: isolation) { run in
-                PacedTask.current?.setInUserCode(true)
-                defer { PacedTask.current?.setInUserCode(false) }
-                try await body(run)
+                try await driver.time.run(.body, isolation: isolation) { try await body(run) }
             }
             return end.outcome == .succeeded ? nil : .failed(attempt)
         } catch let error as RedlockError where error.code == .unavailable {

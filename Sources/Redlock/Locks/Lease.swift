@@ -112,10 +112,10 @@ extension Redlock.Lease {
         guard isOver else { return nil }
         // The lease looks expired, but the event loop may have renewed it and not yet updated `state`. Wait for the
         // loop to handle its pending work, and then check again.
-        await Suspension.wait { driver.post(.afterEarlier($0)) }
+        await Suspension.wait(on: driver.time) { driver.post(.afterEarlier($0)) }
         guard isOver else { return loss }
         let promise = ReplyPromise<RedlockError?>()
-        return await promise.wait { state.onLoss { promise.answer($0) } }
+        return await promise.wait(on: driver.time) { state.onLoss { promise.answer($0) } }
             ?? RedlockError(.lost, Loss.Reason.expired.message, resource: resource)
     }
 
@@ -131,7 +131,7 @@ extension Redlock.Lease {
     /// such renewal is pending.
     private func waitForCheck() async {
         guard state.withLock({ $0.needsCheck }) else { return }
-        await Suspension.wait { if !state.awaitCheck($0) { $0.resumeHere() } }
+        await Suspension.wait(on: driver.time) { if !state.awaitCheck($0) { $0.resumeHere() } }
     }
 
     var isOver: Bool { driver.clock.now() >= state.validUntil }
@@ -148,25 +148,7 @@ extension Redlock.Lease {
         defer { state.removeLossHandler(id) }
         // If this task is cancelled, still return the `loss` if there is one. Losing a lease cancels the holder's task,
         // so the loss may be the cause of the cancellation.
-        return await promise.waitCancellably(or: { loss })
-    }
-
-    /// The time that a cancelled body has to stop before a `stillRunning` warning is reported.
-    static let stoppingTime = Nanoseconds.seconds(5)
-
-    /// Cancels the body's task when the lease is lost, and warns if the body does not stop.
-    ///
-    /// Cancelling a task runs the user's cancellation handlers, which must not run on the event loop. So a side thread
-    /// cancels the task. The exception is a test's manual clock: there the task is cancelled directly, so that it is
-    /// already cancelled when the clock's `advance` returns.
-    func cancelAtLoss(_ body: Task<some Sendable, some Error>) {
-        state.onLoss { [driver, session, paced = PacedTask.current] loss in
-            guard let loss else { return }
-            paced?.restartTimeout()
-            if driver.clock.isManual { body.cancel() } else { SideThreads.shared.run { body.cancel() } }
-            let reason = "the body has not stopped, although it was cancelled 5 s ago (\(loss.message))"
-            driver.warnIfBodyRuns(under: session, after: Self.stoppingTime, reason: reason)
-        }
+        return await promise.waitCancellably(on: driver.time, or: { loss })
     }
 }
 
@@ -201,7 +183,7 @@ extension Redlock.Lease {
             throw RedlockError(.released, ExtensionRefusal.Reason.released.message, resource: resource)
         }
         let promise = ReplyPromise<Result<Instant, RedlockError>>()
-        let outcome = await promise.wait {
+        let outcome = await promise.wait(on: driver.time) {
             driver.post(.extend(session, resource, ttl, promise))
         }
         return driver.clock.time(of: try outcome.get())
@@ -228,7 +210,7 @@ extension Redlock.Lease {
 
     /// Starts the release unless it has already started, and waits until the release has finished.
     func sendRelease() async {
-        await Suspension.wait { caller in
+        await Suspension.wait(on: driver.time) { caller in
             switch state.beginRelease(of: caller) {
             case .begun: driver.post(.release(session))
             case .underWay: break

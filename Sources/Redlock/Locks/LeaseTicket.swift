@@ -138,14 +138,14 @@ extension Redlock.Lease {
         var read = AdminRequest.read([redlock.configuration.keyPrefixBytes + resource.bytes])
         read.latestEnd = driver.clock.now() + ttl / 10
         let promise = ReplyPromise<[AdminRequest.Answers]>()
-        _ = await promise.waitCancellably(or: { [] }) { driver.post(.adminRequest(read, promise)) }
+        _ = await promise.waitCancellably(on: driver.time, or: { [] }) { driver.post(.adminRequest(read, promise)) }
     }
 
     /// Converts the lease into a ticket, like `detach()`, but does not extend the lease first. Use this only for a
     /// lease that was just granted or extended.
     package func detachWithoutExtension() async throws(RedlockError) -> LeaseTicket {
         let promise = ReplyPromise<Bool>()
-        guard await promise.wait({ driver.post(.detach(session, promise)) }) else {
+        guard await promise.wait(on: driver.time, { driver.post(.detach(session, promise)) }) else {
             throw loss ?? RedlockError(.released, "the lease was released", resource: resource)
         }
         return LeaseTicket(self)
@@ -183,7 +183,7 @@ extension Redlock {
             .adopt(request, ticket.resource, details, Adoption(ticket.ownerID, fencingToken: ticket.fencingToken)))
         // Ignore cancellation, so that a cancelled task also gets the lease. Cancelling the adoption would either
         // release the lock, or leave the caller unsure whether the lock is still held.
-        await Suspension.wait { request.suspend($0) }
+        await Suspension.wait(on: driver.time) { request.suspend($0) }
         do throws(RedlockError) {
             return try request.takeLease(Lease.self, of: ticket.resource, ttl: details.ttl, from: self, driver: driver)
         } catch {

@@ -32,34 +32,20 @@ extension Redlock {
     func execute<Value>(under lease: Lease, isolation: isolated (any Actor)?, _ body: () async throws -> Value) async
         -> Result<Value, any Error>?
     {
-        // With a test's manual clock, the body must not start until `cancelAtLoss` is set up below. Otherwise the test
-        // could advance the clock and lose the lease while nothing is ready to cancel the body.
-        let watched = driver.clock.isManual ? ReplyPromise<Void>() : nil
-        let held = HeldLeases.ofThisTask + [lease]
-        let executor = preferredExecutor()
+        let context = BodyContext(adding: lease)
         return await withoutActuallyEscaping(body) { body in
-            // A test's manual clock does not advance while a `PacedTask` is running. Mark this task as running until
-            // `cancelAtLoss` is set up.
-            let paced = PacedTask.current
-            paced?.resume()
-            // The new task runs on the caller's actor, because the closure captures `isolation`.
-            let work = Task { () async throws -> BodyValue<Value>? in
-                await watched?.wait()
-                guard await lease.isValidAfterCheck() else { return nil }
-                let value = try await HeldLeases.holding(held, isolation: isolation) {
-                    try await withContextOfBody(executor, isolation: isolation, body)
-                }
-                return BodyValue(value: value)
+            // Start the task and watch the lease in one step, so that the body never runs past an unnoticed loss.
+            let work = driver.time.atOneInstant {
+                // The new task runs on the caller's actor, because the closure captures `isolation`.
+                let work = Task { try await context.run(body, isolation: isolation) }
+                lease.state.onLoss { [driver] in if $0 != nil { driver.time.cancel(work) } }
+                return work
             }
-            lease.cancelAtLoss(work)
-            watched?.answer(())
-            paced?.suspend()
             let result = await withTaskCancellationHandler {
                 await work.result
             } onCancel: {
                 work.cancel()
             }
-            lease.state.withLock { $0.hasBodyEnded = true }
             do { return try result.get().map { .success($0.value) } } catch { return .failure(error) }
         }
     }
@@ -89,35 +75,4 @@ extension Redlock.Lease {
     package func wasExclusive(until instant: ContinuousClock.Instant) -> Bool {
         instant < validUntil && !state.withLock { $0.mayHaveLostKeys }
     }
-}
-
-/// Returns the current task's preferred executor. A new task does not inherit the preference, so it must be passed on
-/// explicitly.
-private func preferredExecutor() -> (any TaskExecutor)? {
-    guard #available(macOS 26.4, *) else { return nil }
-    return unsafe withUnsafeCurrentTask { unsafe $0?.unownedTaskExecutor?.asTaskExecutor() }
-}
-
-/// Runs a lock's body with the caller's executor preference, but outside the caller's ``WaitScope``. Otherwise, ending
-/// that scope would interrupt the body's waits for other locks.
-private func withContextOfBody<Value>(
-    _ executor: (any TaskExecutor)?, isolation: isolated (any Actor)?, _ body: () async throws -> Value
-) async throws -> Value {
-    try await WaitScope.$current.withValue(nil) {
-        try await withTaskExecutorPreference(executor, isolation: isolation) {
-            // Capture `isolation`, or this closure and `body` would run off the caller's actor.
-            _ = isolation
-            // Yield, because the executor preference takes effect only at the next suspension point.
-            if executor != nil { await Task.yield() }
-            return try await body()
-        }
-    }
-}
-
-/// A wrapper that lets a body's task return a value that is not `Sendable`.
-///
-/// This is safe, because the value has a single reader, which has the same isolation as the task and reads the value
-/// only after the task has finished.
-private struct BodyValue<Value>: @unchecked Sendable {
-    let value: Value
 }

@@ -1,3 +1,4 @@
+internal import RedlockIO
 internal import RedlockPlatform
 
 extension Redlock {
@@ -68,12 +69,12 @@ final class WaitScope: Sendable {
         if isInterrupted { throw CancellationError() }
     }
 
-    /// Suspends the task like ``Suspension/wait(onCancel:_:)``, and calls `interrupt` if the task is cancelled or its
+    /// Suspends the task like ``Suspension/wait(on:onCancel:_:)``, and calls `interrupt` if the task is cancelled or its
     /// scope ends.
-    static func suspend(interrupt: @escaping @Sendable () -> Void, _ body: (Suspension) -> Void) async {
+    static func suspend(on time: any TimeSource, interrupt: @escaping @Sendable () -> Void, _ body: (Suspension) -> Void) async {
         let scope = current
         let id = scope?.add(interrupt)
-        await Suspension.wait(onCancel: interrupt, body)
+        await Suspension.wait(on: time, onCancel: interrupt, body)
         scope?.remove(id)
     }
 

@@ -31,7 +31,6 @@ package struct Settings: Sendable {
     /// The initial and the maximum ``InFlightLimit`` of a node, in commands. Only tests and the simulator change this
     /// setting.
     package var inFlightLimit = Limits.inFlightLimit
-    /// Whether a shutdown waits until undelivered releases (``Outbox``) have reached their nodes. Must be false in a
-    /// test whose clock does not advance.
+    /// Whether a shutdown waits until undelivered releases (``Outbox``) have reached their nodes.
     package var awaitsOutboxes = true
 }

@@ -1,4 +1,5 @@
 import RedlockCore
+import RedlockIO
 import RedlockTestSupport
 import Testing
 
@@ -25,14 +26,14 @@ struct InboxTests {
 
     @Test("In the inbox, releases overtake acquires, but nothing overtakes any other message")
     func order() {
-        var inbox = Inbox()
+        var inbox = Inbox(nodes: 1, gatheringTime: Timing().gatheringTime)
         for message in [acquire, release, acquire, .observersChanged, acquire, release] { _ = inbox.add(message) }
         #expect(take(&inbox, at: start) == "raaora")
     }
 
     @Test("The inbox does not delay messages for batching if only one caller is expected")
     func single() {
-        var inbox = Inbox()
+        var inbox = Inbox(nodes: 1, gatheringTime: Timing().gatheringTime)
         inbox.expect(callers: 1, at: start)
         let needsTurn = inbox.add(acquire)
         #expect(needsTurn && inbox.deadline == nil)
@@ -42,21 +43,21 @@ struct InboxTests {
         "The inbox batches messages until the last caller resumes, which flushes only a small batch",
         arguments: [(0, false), (1, true), (Inbox.manyMessages - 1, true), (Inbox.manyMessages, false)])
     func gathering(count: Int, lastAsks: Bool) {
-        var inbox = Inbox()
+        var inbox = Inbox(nodes: 1, gatheringTime: Timing().gatheringTime)
         inbox.expect(callers: 2, at: start)
         var asks = [inbox.countCaller()]
         for _ in 0..<count { asks.append(inbox.add(acquire)) }
         #expect(!asks.contains(true))
         #expect(take(&inbox, at: start) == "")
         #expect(inbox.countCaller() == lastAsks)
-        #expect(inbox.deadline == start + Inbox.gatheringTime)
+        #expect(inbox.deadline == start + Timing().gatheringTime)
         #expect(take(&inbox, at: start).count == count)
         #expect(inbox.deadline == nil)
     }
 
     @Test("A full wave leaves the inbox at once, and later messages gather until the same deadline", arguments: [1, 5])
     func waves(nodes: Int) {
-        var inbox = Inbox(nodes: nodes)
+        var inbox = Inbox(nodes: nodes, gatheringTime: Timing().gatheringTime)
         inbox.expect(callers: 2, at: start)
         for message in [acquire, release] {
             let asks = (1..<32 * nodes).map { _ in inbox.add(message) }
@@ -65,16 +66,16 @@ struct InboxTests {
             let needsTurn = inbox.add(acquire)
             #expect(needsTurn)
             #expect(take(&inbox, at: start).count == 32 * nodes)
-            #expect(inbox.deadline == start + Inbox.gatheringTime)
+            #expect(inbox.deadline == start + Timing().gatheringTime)
         }
     }
 
     @Test("Callers that never resume delay inbox messages by one batching interval at most")
     func limit() {
-        var inbox = Inbox()
+        var inbox = Inbox(nodes: 1, gatheringTime: Timing().gatheringTime)
         inbox.expect(callers: 2, at: start)
         _ = inbox.add(acquire)
-        let end = start + Inbox.gatheringTime
+        let end = start + Timing().gatheringTime
         inbox.expect(callers: 2, at: end - Nanoseconds(1))
         #expect(take(&inbox, at: end - Nanoseconds(1)) == "")
         #expect(take(&inbox, at: end) == "a")
@@ -84,7 +85,7 @@ struct InboxTests {
 
     @Test("A closed inbox does not delay messages for batching")
     func closed() {
-        var inbox = Inbox()
+        var inbox = Inbox(nodes: 1, gatheringTime: Timing().gatheringTime)
         inbox.expect(callers: 2, at: start)
         inbox.close()
         inbox.expect(callers: 2, at: start)

@@ -1,3 +1,4 @@
+import RedlockIO
 import RedlockPlatform
 import RedlockTestSupport
 import Testing
@@ -15,7 +16,7 @@ struct LeaseStateTests {
     @Test(
         "The caller of a release is resumed only once, even if the lease is lost meanwhile", arguments: [false, true])
     func caller(isLost: Bool) async {
-        await Suspension.wait { caller in
+        await Suspension.wait(on: MachineTime()) { caller in
             #expect(state.beginRelease(of: caller) == .begun)
             if isLost { state.recordLoss(loss) }
             let returned = [state.recordRelease(), state.recordRelease()].map(\.count)

@@ -1,4 +1,5 @@
 import RedlockCore
+import RedlockIO
 import RedlockTestSupport
 import Testing
 
@@ -10,13 +11,13 @@ struct ReplyPromiseTests {
     func earlyAnswer() async {
         let promise = ReplyPromise<Int>()
         promise.answer(1)
-        #expect(await promise.wait { Issue.record("there is an answer") } == 1)
+        #expect(await promise.wait(on: MachineTime()) { Issue.record("there is an answer") } == 1)
     }
 
     @Test("A waiting caller gets the first answer, and later answers are ignored")
     func firstAnswer() async {
         let promise = ReplyPromise<Int>()
-        let answer = await promise.wait {
+        let answer = await promise.wait(on: MachineTime()) {
             promise.answer(1)
             promise.answer(2)
         }
@@ -27,7 +28,7 @@ struct ReplyPromiseTests {
     @Test("A caller waits for an answer from another task")
     func laterAnswer() async {
         let promise = ReplyPromise<Int>()
-        #expect(await promise.wait { Task { promise.answer(1) } } == 1)
+        #expect(await promise.wait(on: MachineTime()) { Task { promise.answer(1) } } == 1)
     }
 }
 
@@ -45,14 +46,14 @@ struct LockRequestTests {
     @Test("A request can be finished before its task waits")
     func finishedBefore() async throws {
         request.finish(.failure(Self.refused))?.resume()
-        await Suspension.wait { request.suspend($0) }
+        await Suspension.wait(on: MachineTime()) { request.suspend($0) }
         #expect(throws: Self.refused) { try take() }
     }
 
     @Test("A request can be finished while its task waits")
     func finishedMeanwhile() async throws {
         let finisher = Task { request.finish(.failure(Self.refused))?.resume() }
-        await Suspension.wait { request.suspend($0) }
+        await Suspension.wait(on: MachineTime()) { request.suspend($0) }
         _ = await finisher.value
         #expect(throws: Self.refused) { try take() }
     }

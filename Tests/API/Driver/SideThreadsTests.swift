@@ -1,7 +1,7 @@
 import RedlockTestSupport
 import Testing
 
-@testable import Redlock
+@testable import RedlockIO
 @testable import RedlockPlatform
 
 /// No thread runs here: a test runs the work of each thread itself, inside a work item if that item is to count as

@@ -111,7 +111,7 @@ struct JobRetryTests {
         let starts = Locked<[Int64]>([])
         let policy = JobPolicy(attempts: 2, retryDelay: .seconds(20))
         @Sendable func call() async throws {
-            try await PacedTask.run(on: .manual(clock.time), isolation: nil) {
+            try await clock.time.run(.schedule, isolation: nil) {
                 try await redlock.once("job", run: ScheduledRun("1"), waitingUpTo: .zero, policy: policy) { _ in
                     starts.withLock { $0.append(clock.time.wallMicroseconds / 1_000_000) }
                     throw Broken()

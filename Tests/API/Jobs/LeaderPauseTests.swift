@@ -46,7 +46,7 @@ struct LeaderPauseTests {
     func jitter() async throws {
         let starts = Locked<[Duration]>([])
         let leader = immediateTask {
-            try await PacedTask.run(on: .manual(clock.time), isolation: nil) {
+            try await clock.time.run(.schedule, isolation: nil) {
                 try await redlock.lead("a", pause: .seconds(2)) { _ in
                     starts.withLock { $0.append(.microseconds(clock.time.wallMicroseconds)) }
                 }

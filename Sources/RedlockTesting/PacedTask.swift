@@ -6,11 +6,11 @@ internal import RedlockPlatform
 /// stands still while the task runs, and advances only while the task waits for the lock client.*
 ///
 /// The clock waits at most ``userCodeTimeout`` for user code, because that code may itself be waiting for the test.
-package final class PacedTask: Sendable {
-    @TaskLocal package static var current: PacedTask?
+final class PacedTask: Sendable {
+    @TaskLocal static var current: PacedTask?
 
     /// The maximum real time that a manual clock waits for user code.
-    package static let userCodeTimeout = Duration.seconds(1)
+    static let userCodeTimeout = Duration.seconds(1)
 
     private struct State {
         /// Positive while the task runs. This is a counter instead of a flag, because `resume()` may be called before
@@ -22,24 +22,9 @@ package final class PacedTask: Sendable {
 
     private let state = Locked(State())
 
-    /// Runs `operation` in the current task. If `source` is a manual clock, the clock does not advance while the
-    /// operation is busy.
-    package static func run(
-        on source: TimeSource, isolation: isolated (any Actor)?, _ operation: () async throws -> Void
-    ) async rethrows {
-        guard case .manual(let time) = source else { return try await operation() }
-        let task = PacedTask()
-        time.add(task)
-        defer { time.remove(task) }
-        try await $current.withValue(task) {
-            _ = isolation
-            try await operation()
-        }
-    }
+    func suspend() { state.withLock { $0.running -= 1 } }
 
-    package func suspend() { state.withLock { $0.running -= 1 } }
-
-    package func resume() {
+    func resume() {
         state.withLock { state in
             state.running += 1
             state.resumedAt = .now
@@ -47,7 +32,7 @@ package final class PacedTask: Sendable {
     }
 
     /// Records that the task is entering or leaving user code.
-    package func setInUserCode(_ isInUserCode: Bool) {
+    func setInUserCode(_ isInUserCode: Bool) {
         state.withLock { state in
             state.isInUserCode = isInUserCode
             state.resumedAt = .now
@@ -55,7 +40,7 @@ package final class PacedTask: Sendable {
     }
 
     /// Restarts the ``userCodeTimeout``, to give cancelled user code time to finish.
-    package func restartTimeout() { state.withLock { $0.resumedAt = .now } }
+    func restartTimeout() { state.withLock { $0.resumedAt = .now } }
 
     /// Whether the clock must wait for this task, because the task is running or has run since `start`.
     func holdsClock(since start: ContinuousClock.Instant) -> Bool {

@@ -6,14 +6,14 @@ internal import RedlockPlatform
 ///
 /// While work is queued, the pool starts a new thread whenever all threads are busy, up to ``maximumThreads``. So each
 /// blocking item gets its own thread, and quick items share a few threads. A thread exits when the queue is empty.
-final class SideThreads: Sendable {
-    typealias Work = @Sendable () -> Void
+package final class SideThreads: Sendable {
+    package typealias Work = @Sendable () -> Void
     typealias Start = @Sendable (@escaping Work) throws(ThreadError) -> Void
 
     /// The maximum number of threads. Further work items wait in FIFO order.
     static let maximumThreads = 16
 
-    static let shared = SideThreads { work throws(ThreadError) in try startThread("redlock-cancel", work) }
+    package static let shared = SideThreads { work throws(ThreadError) in try startThread("redlock-cancel", work) }
 
     private struct State {
         /// The queued work items. Never deallocate an item while holding the mutex, because that may run a user's
@@ -49,7 +49,7 @@ final class SideThreads: Sendable {
 
     /// Runs `work` on a side thread. If a new thread cannot be created, the work waits for an existing thread. If there
     /// is none, the work runs on the calling thread.
-    func run(_ work: @escaping Work) {
+    package func run(_ work: @escaping Work) {
         let addsThread = state.withLock { state in
             state.pending.append(work)
             return state.addsThread()

@@ -1,0 +1,73 @@
+internal import RedlockCore
+
+/// The surroundings in which the body of a lock runs.
+///
+/// The body has a task of its own, so that a loss can cancel it without cancelling its caller. A new task does not hold
+/// its creator's leases, and does not inherit its executor preference, so this type carries both over.
+struct BodyContext: Sendable {
+    /// A wrapper that lets a body's task return a value that is not `Sendable`.
+    ///
+    /// This is safe, because the value has a single reader, which has the same isolation as the task and reads the
+    /// value only after the task has finished.
+    struct Returned<Value>: @unchecked Sendable {
+        let value: Value
+    }
+
+    private let lease: Lease
+    private let held: [Lease]
+    private let executor: (any TaskExecutor)?
+
+    /// Captures the context of the current task, for a body that also holds `lease`.
+    init(adding lease: Lease) {
+        self.lease = lease
+        held = HeldLeases.ofThisTask + [lease]
+        executor = preferredExecutor()
+    }
+
+    /// Runs `body` in the current task. Returns nil if the lease is already invalid.
+    func run<Value>(_ body: () async throws -> Value, isolation: isolated (any Actor)?) async throws -> Returned<Value>?
+    {
+        guard await lease.isValidAfterCheck() else { return nil }
+        defer { lease.state.withLock { $0.hasBodyEnded = true } }
+        let value = try await HeldLeases.holding(held, isolation: isolation) {
+            try await withTaskCancellationHandler {
+                try await onExecutor(body, isolation: isolation)
+            } onCancel: {
+                lease.warnUnlessBodyStops()
+            }
+        }
+        return Returned(value: value)
+    }
+
+    /// Runs `body` with the caller's executor preference, but outside the caller's ``WaitScope``. Otherwise, ending
+    /// that scope would interrupt the body's waits for other locks.
+    private func onExecutor<Value>(_ body: () async throws -> Value, isolation: isolated (any Actor)?) async throws
+        -> Value
+    {
+        try await WaitScope.$current.withValue(nil) {
+            try await withTaskExecutorPreference(executor, isolation: isolation) {
+                // Capture `isolation`, or this closure and `body` would run off the caller's actor.
+                _ = isolation
+                // Yield, because the executor preference takes effect only at the next suspension point.
+                if executor != nil { await Task.yield() }
+                return try await body()
+            }
+        }
+    }
+}
+
+private func preferredExecutor() -> (any TaskExecutor)? {
+    guard #available(macOS 26.4, *) else { return nil }
+    return unsafe withUnsafeCurrentTask { unsafe $0?.unownedTaskExecutor?.asTaskExecutor() }
+}
+
+extension Redlock.Lease {
+    /// The time that a cancelled body has to stop before a `stillRunning` warning is reported.
+    private static let stoppingTime = Nanoseconds.seconds(5)
+
+    fileprivate func warnUnlessBodyStops() {
+        let cause = loss?.message ?? "its caller was cancelled"
+        let reason = "the body has not stopped, although it was cancelled 5 s ago (\(cause))"
+        driver.warnIfBodyRuns(under: session, after: Self.stoppingTime, reason: reason)
+    }
+}
