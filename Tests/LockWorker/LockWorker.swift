@@ -93,9 +93,11 @@ struct LockWorker {
     private static func fail(_ job: String, runs: Int) async throws {
         struct Jammed: Error {}
         let redlock = try Redlock.fromEnvironment()
-        if job == "observed" { _ = redlock.events() }
+        let events = ["observed", "unread"].contains(job) ? redlock.events() : nil
+        if job == "observed" { _ = await events?.first { _ in true } }
+        defer { withExtendedLifetime(events) {} }
         for run in 1...runs {
-            _ = try? await redlock.once(job, run: ScheduledRun("\(run)"), waitingUpTo: patience) { _ in throw Jammed() }
+            _ = try? await redlock.once(job, run: "\(run)", waitingUpTo: patience) { _ in throw Jammed() }
         }
     }
 
@@ -113,8 +115,7 @@ struct LockWorker {
                 try await redlock.withLock("first", waitingUpTo: wait) { _ in }
                 answer("connected")
                 _ = StandardInput.line()
-                let events = redlock.events()
-                Task { await reportWaiting(events) }
+                redlock.observe(reportWaiting)
             }
             if isFenced {
                 try await redlock.withLock("invoice", .fenced, waitingUpTo: wait) {
@@ -131,11 +132,9 @@ struct LockWorker {
     }
 
     /// Prints `waiting` at the first retry, and the warnings, which no longer go to standard error.
-    private static func reportWaiting(_ events: Redlock.Events) async {
-        for await event in events {
-            if event.kind == .retry, event.attempt == 1 { answer("waiting") }
-            if event.severity >= .warning { answer("\(event)") }
-        }
+    @Sendable private static func reportWaiting(_ event: Redlock.Event) {
+        if event.kind == .retry, event.attempt == 1 { answer("waiting") }
+        if event.severity >= .warning { answer("\(event)") }
     }
 
     private static func count(_ redlock: Redlock, _ resource: Resource, file: String, tasks: Int) async throws {

@@ -2,9 +2,9 @@ extension Redlock.Event {
     /// The importance of an event to an operator. The cases are named after the log levels of swift-log, and are in
     /// ascending order.
     public enum Severity: Comparable, Hashable, Sendable {
-        /// A step of ordinary locking or waiting. There can be many per second.
+        /// Ordinary locking, or a failure of a kind that was already reported. There can be many per second.
         case debug
-        /// A job run started or ended normally, or a problem was resolved.
+        /// A run or a leader started or ended, or a problem was resolved.
         case info
         /// Something is wrong with a node, a lease or a schedule, but locking continues.
         case warning
@@ -14,12 +14,21 @@ extension Redlock.Event {
 
     /// The level at which to log the event. While the nodes are healthy, acquiring a lock or waiting to become the
     /// leader causes only ``Severity/debug`` events.
-    public var severity: Severity {
+    ///
+    /// During an outage, only the first refused request, failed renewal and failed release is a warning or an error, and
+    /// then one every five minutes. The others are `debug`, and ``Kind/recovered`` counts them.
+    public internal(set) var severity: Severity {
+        get { assignedSeverity ?? severityOfKind }
+        set { assignedSeverity = newValue }
+    }
+
+    private var severityOfKind: Severity {
         switch kind {
         case .queued, .attempt, .vote, .fencingTokenRaised, .retry, .acquired, .renewed, .repaired, .released: .debug
         case .refused: [.heldByAnother, .cancelled, .shutDown].contains(code) ? .debug : .error
         case .runSucceeded: code == nil ? .info : .error
-        case .runStarted, .runDelayed, .runInterrupted, .nodeConnected, .nodeResponsive: .info
+        case .runStarted, .runDelayed, .runInterrupted, .startedLeading, .stoppedLeading: .info
+        case .nodeConnected, .nodeResponsive, .nodeAvailable, .recovered: .info
         case .lost, .runFailed, .noProgress: .error
         default: .warning
         }

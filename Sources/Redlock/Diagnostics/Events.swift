@@ -8,18 +8,22 @@ extension Redlock {
     public struct Events: AsyncSequence, Sendable {
         fileprivate let stream: AsyncStream<Event>
         fileprivate let dropped: Locked<Int>
+        fileprivate let observers: Observers
 
         /// The number of events dropped so far because they were not read in time.
         public var droppedCount: Int { dropped.withLock { $0 } }
 
-        /// Returns the iterator.
-        public func makeAsyncIterator() -> AsyncStream<Event>.Iterator { stream.makeAsyncIterator() }
+        /// Returns the iterator. From now on, the client writes nothing to standard error.
+        public func makeAsyncIterator() -> AsyncStream<Event>.Iterator {
+            observers.stopWarningLog()
+            return stream.makeAsyncIterator()
+        }
     }
 
     /// Returns a stream of the client's events. If you call this method before the first lock request, the stream
     /// begins with the events so far (at most the first 256). Otherwise the stream has only new events.
     ///
-    /// After the first call, the client no longer logs warnings and errors to standard error.
+    /// The client writes warnings and errors to standard error until you begin to read a stream.
     ///
     /// ```swift
     /// for await event in redlock.events() where event.severity >= .info { print(event) }
@@ -30,15 +34,24 @@ extension Redlock {
         let (stream, continuation) = AsyncStream<Event>.makeStream(bufferingPolicy: .bufferingNewest(max(limit, 1)))
         let dropped = Locked(0)
         let observers = driver.observers
-        let id = observers.add {
-            if case .dropped = continuation.yield($0) { dropped.withLock { $0 += 1 } }
+        let incident = Locked(Incident())
+        let id = observers.add { [clock = driver.clock] in
+            var event = $0
+            let end = incident.withLock { $0.record(&event, at: clock.now()) }
+            for case let next? in [end, event.published] {
+                if case .dropped = continuation.yield(next) { dropped.withLock { $0 += 1 } }
+            }
         } ending: {
             continuation.finish()
         }
         continuation.onTermination = { _ in observers.remove(id) }
-        return Events(stream: stream, dropped: dropped)
+        return Events(stream: stream, dropped: dropped, observers: observers)
     }
 
-    /// Adds an observer that runs on the event loop, and so must not block.
-    package func observe(_ observer: @escaping @Sendable (Event) -> Void) { _ = driver.observers.add(observer) }
+    /// Adds an observer of all events, including the unpublished kinds. It replaces the log on standard error. It runs
+    /// on the event loop, and so must not block.
+    package func observe(_ observer: @escaping @Sendable (Event) -> Void) {
+        driver.observers.stopWarningLog()
+        _ = driver.observers.add(observer)
+    }
 }

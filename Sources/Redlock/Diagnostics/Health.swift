@@ -21,8 +21,6 @@ extension Redlock {
         /// The number of callers that are waiting for a lock. Includes calls of `lead` that are sleeping between two
         /// terms as leader.
         public let waiting: Int
-        /// The number of releases waiting to be retried, because a node was unreachable or rejected them.
-        public let owedReleases: Int
     }
 
     /// The current state of this client.
@@ -39,7 +37,7 @@ extension Redlock {
             return Health(
                 nodes: nodes.count, voting: all.map(\.voting.count).min() ?? 0, quorum: quorum,
                 spare: all.map(\.spare).min() ?? 0, hasQuorum: all.allSatisfy(\.hasQuorum), leases: sum(\.leases),
-                waiting: sum(\.waiting), owedReleases: sum(\.owedReleases))
+                waiting: sum(\.waiting))
         }
     }
 

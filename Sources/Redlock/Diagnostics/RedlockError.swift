@@ -101,7 +101,8 @@ public struct RedlockError: Error, Hashable, Sendable {
     /// the body's error, which may come from a nested lock. Nil if the body did not start. `==` ignores this property.
     ///
     /// After `lost` or `shutDown`, use this property to find out whether the work completed, for example whether a
-    /// payment was committed, or was declined or cancelled.
+    /// payment was committed, or was declined or cancelled. The value that the body returned is not kept: if you need
+    /// it, assign it to a variable inside the body.
     public var bodyResult: Result<Void, any Error>? {
         get { parts.body.result }
         set { parts.body.result = newValue }

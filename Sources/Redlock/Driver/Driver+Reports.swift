@@ -22,19 +22,16 @@ extension Driver {
     @discardableResult
     func warnIfBodyRuns(under session: SessionID, after delay: Nanoseconds, reason: String) -> Sleep {
         let timer = Sleep(until: clock.now() + delay, isInterruptible: false) { [self] in
-            guard callers.lease(of: session)?.withLock({ $0.hasBodyEnded }) == false,
-                var event = event(.stillRunning, about: session)
-            else { return }
-            event.reason = reason
-            observe(event)
+            guard callers.lease(of: session)?.withLock({ $0.hasBodyEnded }) == false else { return }
+            report(.stillRunning, about: session, reason: reason)
         }
         post(.sleep(timer))
         return timer
     }
 
-    func reportLostMinimumHold(of session: SessionID) {
-        guard var event = event(.minimumHoldLost, about: session) else { return }
-        event.reason = "too few nodes confirmed the minimum hold, so another client may acquire the lock early"
+    func report(_ kind: Redlock.Event.Kind, about session: SessionID, reason: String) {
+        guard var event = event(kind, about: session) else { return }
+        event.reason = reason
         observe(event)
     }
 

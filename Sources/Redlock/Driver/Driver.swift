@@ -218,7 +218,9 @@ extension Driver {
         case .release(let session):
             return .release(session)
         case .drop(let session):
-            if let event = event(.dropped, about: session) { observe(event) }
+            report(
+                .dropped, about: session,
+                reason: "the lease was deallocated without a release, so the lock stays held until it expires")
             return .drop(session)
         case .adminRequest(let adminRequest, let caller):
             adminRequestCount += 1
@@ -446,7 +448,9 @@ extension Driver {
             recipient.lease?.stepDown(
                 RedlockError(.shutDown, Loss.Reason.shutDown.message, resource: recipient.resource))
         case .minimumHoldNotKept(let session):
-            reportLostMinimumHold(of: session)
+            report(
+                .minimumHoldLost, about: session,
+                reason: "too few nodes confirmed the minimum hold, so another client may acquire the lock early")
         case .released(let session):
             forgetLease(of: session)
         case .detached(let session, let isForgotten):

@@ -3,8 +3,8 @@ internal import RedlockPlatform
 /// The callbacks that receive the events of one ``Redlock``. Any thread may add and remove observers. The event loop
 /// calls them.
 ///
-/// Observers are internal to this package, and never block. Users read ``Redlock/Events`` instead. Until the first
-/// observer is added, warnings are written to the ``WarningLog``.
+/// Observers are internal to this package, and never block. Users read ``Redlock/Events`` instead. Until somebody
+/// reads the events, warnings are written to the ``WarningLog``.
 final class Observers: Sendable {
     typealias Observer = @Sendable (Redlock.Event) -> Void
 
@@ -56,7 +56,6 @@ final class Observers: Sendable {
     func add(_ observer: @escaping Observer, ending: @escaping @Sendable () -> Void = {}) -> Int {
         let (id, isOver) = state.withLock { state in
             for event in state.early ?? [] { observer(event) }
-            state.log = nil
             state.count += 1
             state.observers.append((state.count, observer))
             state.endings?[state.count] = ending
@@ -73,6 +72,8 @@ final class Observers: Sendable {
         }
         announceChange()
     }
+
+    func stopWarningLog() { state.withLock { $0.log = nil } }
 
     func stopKeepingEarlyEvents() { state.withLock { $0.early = nil } }
 

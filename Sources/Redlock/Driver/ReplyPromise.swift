@@ -17,7 +17,9 @@ struct ReplyPromise<Value: Sendable>: Sendable {
     }
 
     /// Waits like ``wait(on:_:)``, but returns the result of `fallback` if the task is cancelled.
-    func waitCancellably(on time: any TimeSource, or fallback: @Sendable () -> Value, _ body: () -> Void = {}) async -> Value {
+    func waitCancellably(on time: any TimeSource, or fallback: @Sendable () -> Value, _ body: () -> Void = {}) async
+        -> Value
+    {
         await withTaskCancellationHandler {
             await wait(on: time, body)
         } onCancel: {

@@ -14,7 +14,9 @@ struct Suspension: Sendable {
         let isCancelled = Locked(false)
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                time.suspendTask { body(Suspension(continuation: continuation, isCancelled: isCancelled, willResume: $0)) }
+                time.suspendTask {
+                    body(Suspension(continuation: continuation, isCancelled: isCancelled, willResume: $0))
+                }
             }
         } onCancel: {
             isCancelled.withLock { $0 = true }

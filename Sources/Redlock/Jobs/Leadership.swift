@@ -11,6 +11,30 @@ extension Redlock {
         public var fencingToken: Int64 { lease.fencingToken }
         /// The number of the term within this call of ``Redlock/lead(_:ttl:pause:isolation:_:)``, from 1.
         public let number: Int
+
+        /// Creates a term, for a test that calls a leader's body directly. Acquire the lease on `InMemoryNodes`.
+        public init(lease: FencedLease, number: Int = 1) {
+            self.lease = lease
+            self.number = number
+        }
+    }
+}
+
+extension Redlock.Term {
+    /// Runs the leader's body, and reports its start and its end.
+    fileprivate func run(_ body: (Self) async throws -> Void) async throws {
+        report(.startedLeading)
+        defer { report(.stoppedLeading) }
+        try await body(self)
+    }
+
+    private func report(_ kind: Redlock.Event.Kind) {
+        var event = Redlock.Event(kind: kind)
+        event.resource = lease.resource
+        event.lease = lease.id
+        event.fencingToken = fencingToken
+        event.reason = lease.loss?.message ?? (Task.isCancelled ? "the task was cancelled" : nil)
+        lease.driver.observe(event)
     }
 }
 
@@ -70,10 +94,10 @@ extension Redlock {
             }
             defer { WaitScope.current?.remove(stepDown) }
             do {
+                let term = Term(lease: lease, number: number)
                 guard
-                    try await run(
-                        { try await body(Term(lease: $0, number: number)) }, under: lease, kind: .job,
-                        isolation: isolation) != nil
+                    try await run({ _ in try await term.run(body) }, under: lease, kind: .job, isolation: isolation)
+                        != nil
                 else {
                     // The lease became invalid before the body could start, so acquire the lock again.
                     await lease.release()

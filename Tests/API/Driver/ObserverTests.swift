@@ -61,11 +61,11 @@ struct ObserverTests {
         func kinds<Value>(with field: (Redlock.Event) -> Value?) -> Set<Redlock.Event.Kind> {
             Set(events.filter { field($0) != nil }.map(\.kind))
         }
-        #expect(kinds(with: \.attempt) == [.attempt, .acquired])
+        #expect(kinds(with: \.attempt) == [.acquired])
         #expect(kinds(with: \.runAttempt) == [.runStarted, .runSucceeded])
         #expect(kinds(with: \.expiresIn) == [.acquired])
         #expect(kinds(with: \.reason) == [.refused])
-        #expect(!kinds(with: \.request).contains(.nodeConnected))
+        #expect(!kinds(with: \.request).contains(.nodeAvailable))
     }
 
     @Test("an event stream buffers for a slow reader, counts dropped events, and ends at shutdown")
@@ -75,7 +75,7 @@ struct ObserverTests {
         for _ in 1...5 { try await redlock.withLock("a", waitingUpTo: .zero) { _ in } }
         await redlock.shutdown()
         let kinds = await all.reduce(into: []) { $0.append($1.kind) }
-        #expect(kinds.contains(.nodeConnected) && kinds.count { $0 == .acquired } == 5 && all.droppedCount == 0)
+        #expect(kinds.contains(.nodeAvailable) && kinds.count { $0 == .acquired } == 5 && all.droppedCount == 0)
         #expect(await few.reduce(into: []) { $0.append($1.kind) } == kinds.suffix(2))
         #expect(few.droppedCount == kinds.count - 2)
     }
@@ -91,7 +91,7 @@ struct ObserverTests {
         let healthy = await redlock.health
         #expect(healthy.voting == 5 && healthy.spare == 2 && healthy.hasQuorum)
         #expect(healthy.nodes == 5 && healthy.quorum == 3)
-        #expect(healthy.leases == 1 && healthy.waiting == 1 && healthy.owedReleases == 0)
+        #expect(healthy.leases == 1 && healthy.waiting == 1)
         for node in nodes[0..<3] { node.stop() }
         while await redlock.health.voting > 2 { await Task.yield() }
         #expect(await redlock.health.hasQuorum == false)

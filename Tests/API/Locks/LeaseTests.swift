@@ -18,7 +18,7 @@ struct LeaseTests {
     func dropped() async throws {
         let events = redlock.events()
         #expect(try await redlock.tryAcquire("r") != nil)
-        #expect(await events.first { $0.kind == .dropped }?.resource == "r")
+        #expect(await events.first { $0.kind == .releaseFailed }?.resource == "r")
         await clock.advance(by: .seconds(29))
         #expect(nodes.isHeld("r"))
         await clock.advance(by: .seconds(2))
@@ -64,7 +64,7 @@ struct LeaseTests {
         await nodes.wait { !$0.keys(of: "r").contains(nil) }
         if byClock { nodes[0].setClock(ahead: .milliseconds(500)) } else { nodes[0].deleteKey("r") }
         await clock.advance(by: .seconds(9))
-        let event = await events.first { $0.kind == .nodeExpiresEarly }
+        let event = await events.first { $0.kind == .nodeMisconfigured }
         #expect(event?.node == nodes[0].name)
         #expect(event?.reason?.hasPrefix(byClock ? "the node's clock gained" : "the node lost a lock") == true)
         #expect(!nodes.keys(of: "r").contains(nil))

@@ -160,8 +160,8 @@ struct ServiceTests {
         await clock.advance(by: .seconds(30))
         nodes[0].stop()
         await clock.advance(by: .seconds(1))
-        let first = await events.first { $0.severity >= .info && $0.kind != .nodeConnected }
-        #expect(first?.kind == .nodeDisconnected && first?.severity == .warning)
+        let first = await events.first { $0.severity >= .info && $0.kind != .nodeAvailable }
+        #expect(first?.kind == .nodeUnavailable && first?.severity == .warning)
         standby.cancel()
     }
 }

@@ -26,6 +26,7 @@ struct WarningLogTests {
             "\(worker) quietly >/dev/null", saying: "redlock: error: run failed 'quietly'", "Jammed")
         #expect(cluster.hasKey("app:quietly:redlock-job"))
         #expect(try await cluster.expect("\(worker) observed").isEmpty)
+        try await cluster.expect("\(worker) unread", saying: "redlock: error: run failed 'unread'")
         try await cluster.expect("\(worker) dozen 12", saying: "the last of 2 left out")
         try await cluster.expect("\(worker) closed 2>&-")
     }
@@ -57,7 +58,7 @@ struct WarningLogTests {
         #expect(lines.prefix(10) == (0..<10).map { "redlock: error: refused: \($0)" }[...])
         #expect(
             lines.dropFirst(10).dropLast() == [
-                #"redlock: warning: node stalled: two\nlines"#,
+                #"redlock: warning: node unavailable: two\nlines"#,
                 "redlock: error: refused: 99 (delayed; the last of 190 left out within a minute)",
                 "redlock: error: refused: 0",
             ])

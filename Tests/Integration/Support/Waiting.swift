@@ -148,7 +148,8 @@ extension Redlock {
             votes?.first.map { "\($0.kind.rawValue) \($0.detail ?? "")" }
         }
         return await withTaskGroup(of: String?.self) { group in
-            let events = events()
+            let (events, queue) = AsyncStream.makeStream(of: Event.self)
+            observe { queue.yield($0) }
             group.addTask {
                 let refusal = await events.first {
                     $0.kind == .retry ? $0.votes.first?.kind == .quarantined : $0.code == .heldByAnother

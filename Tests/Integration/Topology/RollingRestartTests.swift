@@ -35,7 +35,7 @@ struct RollingRestart {
             try await Self.request("during", from: redlock)
             let events = redlock.events()
             try await start(node)
-            _ = await events.first { $0.kind == .nodeConnected }
+            _ = await events.first { $0.kind == .nodeAvailable }
         }
         requests.cancel()
         await #expect(throws: CancellationError.self) { try await requests.value }

@@ -102,14 +102,14 @@ tests:
   - name: a mistake in the list of nodes, which is noticed before the first scrape
     interval: 1m
     input_series:
-      - {series: 'redlock_events_total{kind="sameServer"}', values: "_ 1x20"}
-      - {series: 'redlock_events_total{kind="nodeUnverified"}', values: "_ 0x20"}
+      - {series: 'redlock_events_total{kind="nodeMisconfigured"}', values: "_ 1x20"}
+      - {series: 'redlock_events_total{kind="nodeMisconfigured", instance="quiet"}', values: "_ 0x20"}
     alert_rule_test:
       - eval_time: 1m
         alertname: RedlockMisconfigured
         exp_alerts:
-          - exp_labels: {severity: ticket, kind: sameServer}
-            exp_annotations: {summary: "Event sameServer: run redlock doctor"}
+          - exp_labels: {severity: ticket, kind: nodeMisconfigured}
+            exp_annotations: {summary: "A client found a misconfigured node: run redlock doctor"}
       - {eval_time: 20m, alertname: RedlockMisconfigured}
 
   - name: renewals that fail only briefly

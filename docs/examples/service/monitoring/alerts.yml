@@ -47,11 +47,10 @@ groups:
         annotations: {summary: "A holder lost its lock and was told to stop"}
       - alert: RedlockMisconfigured
         expr: >
-          increase(redlock_events_total{kind=~"sameServer|nodeUnverified"}[10m]) > 0
-          or (redlock_events_total{kind=~"sameServer|nodeUnverified"} > 0
-          unless redlock_events_total{kind=~"sameServer|nodeUnverified"} offset 10m)
+          increase(redlock_events_total{kind="nodeMisconfigured"}[10m]) > 0
+          or (redlock_events_total{kind="nodeMisconfigured"} > 0 unless redlock_events_total{kind="nodeMisconfigured"} offset 10m)
         labels: {severity: ticket}
-        annotations: {summary: "Event {{ $labels.kind }}: run redlock doctor"}
+        annotations: {summary: "A client found a misconfigured node: run redlock doctor"}
       - alert: RedlockRenewalsFail
         expr: increase(redlock_events_total{kind="renewalFailed"}[2m]) > 0
         for: 5m

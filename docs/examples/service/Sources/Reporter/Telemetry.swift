@@ -17,7 +17,7 @@ struct Telemetry: Service {
                 Counter(label: "redlock.votes.total", dimensions: [("node", vote.node), ("vote", vote.kind.rawValue)])
                     .increment()
             }
-            if let waited = event.waited, event.kind != .retry {
+            if let waited = event.waited {
                 Timer(
                     label: "redlock.wait.duration.seconds",
                     dimensions: [("outcome", event.code?.rawValue ?? "acquired")]
