@@ -19,7 +19,7 @@ internal import RedlockRedis
 /// await redlock.shutdown()
 /// ```
 ///
-/// The client writes warnings and errors to standard error, until you call ``events(bufferingNewest:)``.
+/// The client writes warnings and errors to standard error, until you read its ``events(bufferingNewest:)``.
 ///
 /// The algorithm is from the Redis documentation, "Distributed locks with Redis". The nodes must be independent of each
 /// other. A primary with its replicas, a set of Sentinels or a whole cluster is one node. With one node, the algorithm
@@ -199,9 +199,9 @@ extension Redlock {
     ///   - kind: The kind of lock, such as `.fenced` or `.shared`.
     ///   - ttl: The time after which the lock expires if its holder dies: 10 ms (on etcd 5 s) to 24 hours. Default:
     ///     ``Configuration/ttl``, 30 s.
-    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. With zero or a
-    ///     negative time, the call does not wait for a holder. If competing clients split the votes so that none has a
-    ///     quorum, the call retries even after this time, at most ten times and for 5 s.
+    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. This is not a
+    ///     limit for the whole call. With zero or less, the call does not wait for a holder. If competing clients split
+    ///     the votes so that none has a quorum, the call retries even after this time, at most ten times and for 5 s.
     ///   - reentrant: Whether the call may be nested in the body of another call for this lock. If true, `body` runs
     ///     immediately under the outer lease, which must satisfy `kind`; a minimum hold is rejected. If false, the
     ///     default, the function throws `alreadyHeld`. Other tasks wait for the lock, even if they were started in that

@@ -57,11 +57,11 @@ public final class InMemoryNodes: Sendable {
     }
 
     /// A lock's key as one node stores it.
-    public struct Key: Hashable, Sendable {
+    package struct Key: Hashable, Sendable {
         /// A random value that identifies the attempt that set the key.
-        public let ownerID: String
+        package let ownerID: String
         /// The time until the key expires.
-        public let remaining: Duration
+        package let remaining: Duration
     }
 
     let state: Locked<State>
@@ -113,7 +113,7 @@ extension InMemoryNodes {
 
 extension InMemoryNodes {
     /// Returns the lock's key on each node, with nil for a node that does not have the key.
-    public func keys(of key: some Redlock.ResourceConvertible) -> [Key?] {
+    package func keys(of key: some Redlock.ResourceConvertible) -> [Key?] {
         let key = ResourceKey(bytes: self.key(of: key))
         let now = self.now
         return state.withLock { state in
@@ -138,11 +138,11 @@ extension InMemoryNodes {
     }
 
     /// Whether any node has the key.
-    public func hasKey(_ key: some Redlock.ResourceConvertible) -> Bool { keys(of: key).contains { $0 != nil } }
+    package func hasKey(_ key: some Redlock.ResourceConvertible) -> Bool { keys(of: key).contains { $0 != nil } }
 
     /// Returns the number of `Redlock` instances that are subscribed to the key on at least one node, because their
-    /// callers are waiting for a release. To test the order of waiters, use ``queueLength(of:)``.
-    public func waiters(for key: some Redlock.ResourceConvertible) -> Int {
+    /// callers are waiting for a release.
+    package func waiters(for key: some Redlock.ResourceConvertible) -> Int {
         let channel = Channel.name(of: self.key(of: key))
         return state.withLock { state in
             Set(

@@ -1,3 +1,5 @@
+public import Redlock
+
 /// A clock that a test advances manually, for ``InMemoryNodes`` and every `Redlock` on them.
 ///
 /// A test can let a 30 s lease run out without waiting in real time:
@@ -21,6 +23,9 @@ public final class ManualClock: Sendable {
     public init() {
         end = time.nanoseconds + Duration.longestInMemory.limitedNanoseconds
     }
+
+    /// The time that the clock shows to schedules.
+    public var now: Redlock.Timestamp { Redlock.Timestamp(millisecondsSince1970: time.wallMicroseconds / 1_000) }
 
     /// Advances the clock one deadline at a time, so that renewals, timeouts, retries and expiries happen at their
     /// scheduled times. Returns when all of them have been processed. Resumed tasks may not have run yet.

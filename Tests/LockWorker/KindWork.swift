@@ -90,7 +90,7 @@ struct KindWork: Sendable {
         case .once:
             let slot = "\(SelfReport.monotonic() / 300_000_000)"
             let outcome: Void? = try await redlock.once(
-                "job", run: ScheduledRun(slot), ttl: Self.ttl, waitingUpTo: Self.wait, rememberedFor: .seconds(60)
+                "job", run: slot, ttl: Self.ttl, waitingUpTo: Self.wait, rememberedFor: .seconds(60)
             ) { _ in await work(with: ["job"]) }
             if outcome != nil, !isNew("done \(slot)") { note("slot \(slot) was done twice") }
         case .foreign:

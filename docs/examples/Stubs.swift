@@ -3,6 +3,7 @@
 let (payer, payee, vault) = (1, 2, Vault())
 
 func charge() async throws {}
+func pay() async throws -> String { "" }
 func migrate() async throws {}
 func mailAllCustomers() async throws {}
 func plan(_ token: Int64) async throws {}

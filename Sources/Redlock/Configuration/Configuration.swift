@@ -156,7 +156,7 @@ extension Redlock {
         /// Whether the client only reads locks. Such a client must not write anything to a node when it connects.
         package var isReadOnly = false
 
-        /// Whether warnings are written to standard error until the first observer is added.
+        /// Whether warnings are written to standard error until somebody reads the events.
         package var logsWarnings = true
 
         /// Whether every exclusive lock gets a fencing token, as for `redlock run --fencing`.
@@ -189,7 +189,7 @@ extension Redlock {
         /// your tokens, because the client may reconnect several times a second.
         ///
         /// If the closure throws, the previous result stays in use, and you get the event
-        /// ``Event/Kind/credentialsFailed``. If there is no previous result, the connection fails with the error's
+        /// ``Event/Kind/nodeMisconfigured``. If there is no previous result, the connection fails with the error's
         /// text. If a call hangs for 2 s, a reconnect may start a second call in parallel. A call is cancelled after a
         /// minute.
         public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?
@@ -200,8 +200,13 @@ extension Redlock {
         package mutating func observe(_ observer: @escaping @Sendable (Event) -> Void) { observers.append(observer) }
 
         /// Creates a configuration with the settings that services change most often. All others have their defaults.
-        public init(keyPrefix: String = "", quarantine: Quarantine = .automatic, maximumHold: Duration? = nil) {
+        /// A `ttl` of nil is the default of ``ttl``.
+        public init(
+            keyPrefix: String = "", ttl: Duration? = nil, quarantine: Quarantine = .automatic,
+            maximumHold: Duration? = nil
+        ) {
             self.keyPrefix = keyPrefix
+            self.ttl = ttl ?? self.ttl
             self.quarantine = quarantine
             self.maximumHold = maximumHold
         }

@@ -10,5 +10,24 @@ extension Redlock {
         public let attempt: Int
         /// The lease of the job's lock. It is renewed while the body runs.
         public let lease: Held
+
+        /// Creates a run, for a test that calls a job's body directly. Acquire the lease on `InMemoryNodes`.
+        public init(name: String, dueTime: Timestamp? = nil, attempt: Int = 1, lease: Held) {
+            self.name = name
+            self.dueTime = dueTime
+            self.attempt = attempt
+            self.lease = lease
+        }
     }
+}
+
+extension Redlock.JobRun where Held == Redlock.FencedLease {
+    /// The fencing token of the lease. A job has one if you pass `.fenced` to `once` or `runOnSchedule`.
+    public var fencingToken: Int64 { lease.fencingToken }
+}
+
+extension Redlock.JobRun where Held == Redlock.Lease {
+    /// Exists only to tell the compiler what to advise.
+    @available(*, unavailable, message: "pass .fenced to once or runOnSchedule to get a fencing token")
+    public var fencingToken: Int64 { fatalError() }
 }

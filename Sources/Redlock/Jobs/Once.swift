@@ -24,16 +24,14 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: The name of the job: at most 512 bytes with the key prefix.
-    ///   - kind: `.exclusive` or `.fenced`.
-    ///   - run: The run to perform.
+    ///   - run: The name of the run: 1 to 128 bytes. All processes must use the same name.
     ///   - ttl: The time after which the lock expires if its holder dies: 10 ms (on etcd 5 s) to 24 hours. Default:
     ///     ``Configuration/ttl``, 30 s.
     ///   - wait: How long to wait while another process holds the lock, in order to take over if that process fails.
     ///     Allow enough time for that process to finish its work, because the call throws `heldByAnother` after this
     ///     time.
     ///   - retention: How long the nodes keep the run's record after its last attempt: 1 s to 366 days. By default, the
-    ///     record of a named run is kept forever, in a key of about 1 kB. The record of a scheduled run is always kept
-    ///     until the next run is due, and the job's last success is kept until the next success.
+    ///     record is kept forever, in a key of about 1 kB. The job's last success is always kept until the next success.
     ///   - rerun: Whether to make an attempt at once, even if the run is done or has no attempt left. Every call that
     ///     passes true runs `body`. If that fails, a run that was done stays done.
     ///   - policy: The retry policy and time limits.
@@ -42,23 +40,72 @@ extension Redlock {
     ///     description are stored on the nodes.
     /// - Returns: The value that `body` returned; nil if the run has already succeeded, or is skipped because its
     ///   deadline has passed.
-    /// - Throws: The same errors as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``; `CancellationError` if
+    /// - Throws: The same errors as ``withLock(_:ttl:waitingUpTo:reentrant:isolation:_:)``; `CancellationError` if
     ///   `body` returned after its caller was cancelled; or ``RedlockError`` with the code `timeLimitExceeded`,
     ///   `attemptsExhausted` or `notRecorded`. The last means that no quorum stored the success. The client retries
     ///   that write for one TTL, and after that until the lease is lost or the caller is cancelled.
     @discardableResult
-    public func once<Held, Value>(
-        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,
-        ttl: Duration? = nil, waitingUpTo wait: Duration,
+    public func once<Value>(
+        _ resource: some ResourceConvertible, run: String, ttl: Duration? = nil, waitingUpTo wait: Duration,
         rememberedFor retention: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
-        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Value
+        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Lease>) async throws -> Value
     ) async throws -> Value? {
-        var request = try JobRequest(
-            resource.lockResource, run: run, ttl: ttl, retention: retention, isRerun: rerun, policy: policy,
-            configuration: configuration)
-        switch try await beginRun(&request, kind: kind, waitingUpTo: wait) {
+        let request = try JobRequest(
+            resource.lockResource, run: ScheduledRun(run), ttl: ttl, retention: retention, isRerun: rerun,
+            policy: policy, configuration: configuration)
+        return try await once(request, waitingUpTo: wait, isolation: isolation, body)
+    }
+
+    /// Performs a named run with a fencing token: pass `.fenced`. Otherwise the same as
+    /// ``once(_:run:ttl:waitingUpTo:rememberedFor:rerun:policy:isolation:_:)``.
+    @discardableResult
+    public func once<Value>(
+        _ resource: some ResourceConvertible, _ kind: LockKind<FencedLease>, run: String, ttl: Duration? = nil,
+        waitingUpTo wait: Duration,
+        rememberedFor retention: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
+        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<FencedLease>) async throws -> Value
+    ) async throws -> Value? {
+        let request = try JobRequest(
+            resource.lockResource, run: ScheduledRun(run), ttl: ttl, retention: retention, isRerun: rerun,
+            policy: policy, configuration: configuration)
+        return try await once(request, waitingUpTo: wait, isolation: isolation, body)
+    }
+
+    /// Performs a run of a schedule, for a job that something else starts. Otherwise the same as
+    /// ``once(_:run:ttl:waitingUpTo:rememberedFor:rerun:policy:isolation:_:)``.
+    @discardableResult
+    public func once<Value>(
+        _ resource: some ResourceConvertible, run: ScheduledRun, ttl: Duration? = nil, waitingUpTo wait: Duration,
+        rerun: Bool = false, policy: JobPolicy = JobPolicy(),
+        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Lease>) async throws -> Value
+    ) async throws -> Value? {
+        let request = try JobRequest(
+            resource.lockResource, run: run, ttl: ttl, isRerun: rerun, policy: policy, configuration: configuration)
+        return try await once(request, waitingUpTo: wait, isolation: isolation, body)
+    }
+
+    /// Performs a run of a schedule with a fencing token: pass `.fenced`. Otherwise the same as
+    /// ``once(_:run:ttl:waitingUpTo:rememberedFor:rerun:policy:isolation:_:)``.
+    @discardableResult
+    public func once<Value>(
+        _ resource: some ResourceConvertible, _ kind: LockKind<FencedLease>, run: ScheduledRun, ttl: Duration? = nil,
+        waitingUpTo wait: Duration,
+        rerun: Bool = false, policy: JobPolicy = JobPolicy(),
+        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<FencedLease>) async throws -> Value
+    ) async throws -> Value? {
+        let request = try JobRequest(
+            resource.lockResource, run: run, ttl: ttl, isRerun: rerun, policy: policy, configuration: configuration)
+        return try await once(request, waitingUpTo: wait, isolation: isolation, body)
+    }
+
+    private func once<Held, Value>(
+        _ request: JobRequest, waitingUpTo wait: Duration, isolation: isolated (any Actor)?,
+        _ body: (JobRun<Held>) async throws -> Value
+    ) async throws -> Value? {
+        var request = request
+        switch try await beginRun(&request, waitingUpTo: wait) as RunStart<Held> {
         case .begun(let attempt, let holder):
-            return try await work(on: attempt, as: holder, timeLimit: policy.timeLimit, isolation: isolation, body)
+            return try await work(on: attempt, as: holder, timeLimit: request.timeLimit, isolation: isolation, body)
                 .result.get()
         case .declined(.gaveUp(let last)):
             throw RedlockError(attemptsExhaustedBy: last, of: request.resource, rerunOption: "`rerun: true`")

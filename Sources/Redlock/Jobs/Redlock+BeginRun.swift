@@ -18,15 +18,10 @@ extension Redlock {
     /// the lock. If the previous attempt failed, it also waits for the retry delay.
     ///
     /// - Parameter wait: The limit of each wait for the lock.
-    package func beginRun<Held>(_ request: inout JobRequest, kind: LockKind<Held>, waitingUpTo wait: Duration)
+    package func beginRun<Held>(_ request: inout JobRequest, waitingUpTo wait: Duration)
         async throws
         -> RunStart<Held>
     {
-        guard kind.isExclusive else {
-            throw RedlockError(
-                .invalidArgument, "a job requires an exclusive lock; use .exclusive or .fenced",
-                resource: request.resource)
-        }
         while true {
             if let success = await success(of: request) { return .declined(.done(success)) }
             do {
@@ -36,6 +31,7 @@ extension Redlock {
                 event.resource = request.resource
                 event.run = request.run.name
                 event.retryIn = .milliseconds(milliseconds)
+                event.reason = "the previous attempt failed"
                 driver.observe(event)
                 await Sleep(until: driver.clock.now() + .milliseconds(milliseconds)).wait(on: driver)
             } catch let error as RedlockError {

@@ -29,7 +29,6 @@ extension Redlock {
     /// - Parameters:
     ///   - resource: The name of the job, and of its lock: at most 512 bytes with the key prefix.
     ///   - schedule: The times at which the job is due.
-    ///   - kind: `.exclusive` or `.fenced`.
     ///   - ttl: The time after which the lock expires if its holder dies: 10 ms (on etcd 5 s) to 24 hours. Default:
     ///     ``Configuration/ttl``, 30 s.
     ///   - policy: The retry policy and time limits.
@@ -38,21 +37,38 @@ extension Redlock {
     ///     description are stored on the nodes.
     /// - Throws: `CancellationError`; or ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or
     ///   `invalidArgument`.
-    public func runOnSchedule<Held>(
-        _ resource: some ResourceConvertible, _ schedule: Schedule, _ kind: LockKind<Held>,
+    public func runOnSchedule(
+        _ resource: some ResourceConvertible, _ schedule: Schedule, ttl: Duration? = nil,
+        policy: JobPolicy = JobPolicy(),
+        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Lease>) async throws -> Void
+    ) async throws {
+        try await follow(schedule, of: resource.lockResource, ttl: ttl, policy: policy, isolation: isolation, body)
+    }
+
+    /// Runs `body` on a schedule, with a fencing token: pass `.fenced`. Otherwise the same as
+    /// ``runOnSchedule(_:_:ttl:policy:isolation:_:)``.
+    public func runOnSchedule(
+        _ resource: some ResourceConvertible, _ schedule: Schedule, _ kind: LockKind<FencedLease>,
         ttl: Duration? = nil, policy: JobPolicy = JobPolicy(),
-        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Void
+        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<FencedLease>) async throws -> Void
+    ) async throws {
+        try await follow(schedule, of: resource.lockResource, ttl: ttl, policy: policy, isolation: isolation, body)
+    }
+
+    private func follow<Held>(
+        _ schedule: Schedule, of resource: Resource, ttl: Duration?, policy: JobPolicy,
+        isolation: isolated (any Actor)?, _ body: (JobRun<Held>) async throws -> Void
     ) async throws {
         let timetable = schedule.timetable
         let start = driver.clock.wallMilliseconds
         var request = try JobRequest(
-            resource.lockResource, run: timetable.run(at: start), of: timetable, ttl: ttl,
+            resource, run: timetable.run(at: start), of: timetable, ttl: ttl,
             policy: policy, configuration: configuration)
         request.rules.scheduledSince = start
         request.rules.retryMode = .endless
         try await driver.time.run(.schedule, isolation: isolation) {
             while true {
-                if let setback = try await attemptRun(&request, kind: kind, isolation: isolation, body),
+                if let setback = try await attemptRun(&request, isolation: isolation, body),
                     case .retry(let delay) = request.rules.nextStep(after: setback, at: driver.clock.wallMilliseconds)
                 {
                     await Sleep(until: driver.clock.now() + .milliseconds(delay)).wait(on: driver)
@@ -66,11 +82,11 @@ extension Redlock {
 
     /// Tries once to perform the scheduled run that is due, if any. Returns nil if nothing is left to do for that run.
     private func attemptRun<Held>(
-        _ request: inout JobRequest, kind: LockKind<Held>, isolation: isolated (any Actor)?,
+        _ request: inout JobRequest, isolation: isolated (any Actor)?,
         _ body: (JobRun<Held>) async throws -> Void
     ) async throws -> RunRequest.Setback? {
         do {
-            let start = try await beginRun(&request, kind: kind, waitingUpTo: Duration(.forever))
+            let start: RunStart<Held> = try await beginRun(&request, waitingUpTo: Duration(.forever))
             guard case .begun(let attempt, let holder) = start else { return nil }
             let nextRun = attempt.run.times?.next ?? .max
             let timer = holder.lease.driver.warnIfBodyRuns(

@@ -85,8 +85,6 @@ extension Redlock.LockKind {
     /// The exclusive lock of a job or a leader.
     package static var job: Self { Self(form: .job) }
 
-    var isExclusive: Bool { form == .exclusive }
-
     /// The valid range for a semaphore's number of permits.
     package static var permits: ClosedRange<Int> { 1...Limits.permits }
     /// The longest minimum hold: 366 days.

@@ -19,8 +19,8 @@ extension Redlock {
     ///   - resource: The resource to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - ttl: The time after which the lock expires if its holder dies: 10 ms (on etcd 5 s) to 24 hours. Default:
     ///     ``Configuration/ttl``, 30 s. `body` may take longer.
-    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. With zero or
-    ///     less, the call does not wait for a holder.
+    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. This is not a
+    ///     limit for the whole call. With zero or less, the call does not wait for a holder.
     ///   - reentrant: Whether `body` runs at once if this task holds the lock already. Default false.
     ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The work that needs the lock. Receives the lease as its argument.
@@ -51,30 +51,5 @@ extension Redlock {
         _ body: (Lease) async throws -> Value
     ) async throws -> Value? {
         try await withLockIfAvailable(resource, .exclusive, ttl: ttl, isolation: isolation, body)
-    }
-
-    /// Runs `body` under an exclusive lock without a fencing token, unless this run has already succeeded. See
-    /// ``once(_:_:run:ttl:waitingUpTo:rememberedFor:rerun:policy:isolation:_:)``.
-    @discardableResult
-    public func once<Value>(
-        _ resource: some ResourceConvertible, run: ScheduledRun, ttl: Duration? = nil,
-        waitingUpTo wait: Duration,
-        rememberedFor retention: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
-        isolation: isolated (any Actor)? = #isolation,
-        _ body: (JobRun<Lease>) async throws -> Value
-    ) async throws -> Value? {
-        try await once(
-            resource, .exclusive, run: run, ttl: ttl, waitingUpTo: wait, rememberedFor: retention, rerun: rerun,
-            policy: policy,
-            isolation: isolation, body)
-    }
-
-    /// Runs `body` on a schedule, without a fencing token: see ``runOnSchedule(_:_:_:ttl:policy:isolation:_:)``.
-    public func runOnSchedule(
-        _ resource: some ResourceConvertible, _ schedule: Schedule, ttl: Duration? = nil,
-        policy: JobPolicy = JobPolicy(), isolation: isolated (any Actor)? = #isolation,
-        _ body: (JobRun<Lease>) async throws -> Void
-    ) async throws {
-        try await runOnSchedule(resource, schedule, .exclusive, ttl: ttl, policy: policy, isolation: isolation, body)
     }
 }

@@ -71,7 +71,9 @@ final class WaitScope: Sendable {
 
     /// Suspends the task like ``Suspension/wait(on:onCancel:_:)``, and calls `interrupt` if the task is cancelled or its
     /// scope ends.
-    static func suspend(on time: any TimeSource, interrupt: @escaping @Sendable () -> Void, _ body: (Suspension) -> Void) async {
+    static func suspend(
+        on time: any TimeSource, interrupt: @escaping @Sendable () -> Void, _ body: (Suspension) -> Void
+    ) async {
         let scope = current
         let id = scope?.add(interrupt)
         await Suspension.wait(on: time, onCancel: interrupt, body)

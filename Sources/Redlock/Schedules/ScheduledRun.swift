@@ -1,20 +1,17 @@
 package import RedlockJobs
 
 extension Redlock {
-    /// One run of a job, such as `v42` or `2026-12-01T03:00Z`.
-    ///
-    /// All processes must use the same name for a run. ``Schedule/dueRun(on:)`` derives it from a schedule and the
-    /// clock.
+    /// One run of a schedule, from ``Schedule/dueRun(on:)``. All processes derive the same run from the same due time.
     public struct ScheduledRun: Sendable {
         let run: Run
 
-        /// The name of the run. For a run of a schedule, the name is the due time in UTC.
+        /// The name of the run: its due time in UTC, such as `2026-12-01T03:00Z`.
         public var name: String { run.name }
-        /// The time when the run is due; nil if the job has no schedule.
-        public var dueTime: Timestamp? { run.times.map { Timestamp(millisecondsSince1970: $0.last) } }
+        /// The time when the run is due; nil for a named run.
+        package var dueTime: Timestamp? { run.times.map { Timestamp(millisecondsSince1970: $0.last) } }
 
-        /// Creates a run from its name: 1 to 128 bytes of UTF-8.
-        public init(_ name: String) { run = Run(name: name) }
+        /// Creates a named run, which has no schedule.
+        package init(_ name: String) { run = Run(name: name) }
 
         package init(_ run: Run) { self.run = run }
 
@@ -39,9 +36,4 @@ extension Redlock.ScheduledRun: Hashable, CustomStringConvertible {
     public func hash(into hasher: inout Hasher) { hasher.combine(name) }
     /// The name of the run.
     public var description: String { name }
-}
-
-extension Redlock.ScheduledRun: ExpressibleByStringInterpolation {
-    /// Creates a run from its name, as in `run: "v42"`.
-    public init(stringLiteral name: String) { self.init(name) }
 }

@@ -8,7 +8,8 @@ extension Redlock {
         /// The Unix time: milliseconds since 1970-01-01T00:00Z, without leap seconds.
         public let millisecondsSince1970: Int64
 
-        package init(millisecondsSince1970: Int64) {
+        /// Creates a timestamp from the Unix time in milliseconds.
+        public init(millisecondsSince1970: Int64) {
             self.millisecondsSince1970 = millisecondsSince1970
         }
 

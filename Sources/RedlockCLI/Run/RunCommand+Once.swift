@@ -55,7 +55,7 @@ extension RunCommand {
         let start: RunStart<Lease>
         do {
             let wait = max(options.wait, Duration(RunRequest.shortestWait))
-            start = try await redlock.beginRun(&request, kind: .exclusive, waitingUpTo: wait)
+            start = try await redlock.beginRun(&request, waitingUpTo: wait)
         } catch let error as RedlockError {
             guard [.heldByAnother, .unavailable, .expired].contains(error.code) else {
                 return Turn(result: .failure(error))

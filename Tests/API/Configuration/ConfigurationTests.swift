@@ -164,7 +164,7 @@ struct ConfigurationTests {
             try await redlock.withLock("a", waitingUpTo: .zero) { note($0) }
             try await redlock.withLockIfAvailable("b") { note($0) }
             try await redlock.withLock("c", .permit(of: 2), waitingUpTo: .zero) { note($0) }
-            try await redlock.once("d", run: ScheduledRun("1"), waitingUpTo: .zero) { note($0.lease) }
+            try await redlock.once("d", run: "1", waitingUpTo: .zero) { note($0.lease) }
             await #expect(throws: CancellationError.self) {
                 try await redlock.lead("e") { term in
                     note(term.lease)

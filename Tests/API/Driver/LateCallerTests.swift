@@ -42,4 +42,31 @@ struct LateCallerTests {
             #expect(error?.code == .expired)
         }
     }
+
+    @Test("a leader that resumes after its lease expired releases it, and starts its first term with a new lease")
+    func leader() async throws {
+        struct Finished: Error {}
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(1, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        let kinds = Locked<[Redlock.Event.Kind]>([])
+        let first = try await redlock.acquire("r", waitingUpTo: .zero)
+        redlock.observe { event in kinds.withLock { $0.append(event.kind) } }
+        let executor = Executor()
+        let leader = Task(executorPreference: executor) {
+            try await redlock.lead("r") { term in
+                #expect(term.number == 1 && term.lease.isValid)
+                throw Finished()
+            }
+        }
+        try await eventually("it is queued") { kinds.withLock { $0.contains(.queued) } }
+        executor.queue.sync { executor.queue.suspend() }
+        await first.release()
+        try await eventually("it is granted") { kinds.withLock { $0.contains(.acquired) } }
+        nodes.deleteKey("r")
+        await clock.advance(by: .seconds(6))
+        executor.queue.resume()
+        await #expect(throws: Finished.self) { try await leader.value }
+        #expect(kinds.withLock { $0.count { $0 == .acquired } == 2 && !$0.contains(.dropped) })
+    }
 }

@@ -112,7 +112,7 @@ struct JobRetryTests {
         let policy = JobPolicy(attempts: 2, retryDelay: .seconds(20))
         @Sendable func call() async throws {
             try await clock.time.run(.schedule, isolation: nil) {
-                try await redlock.once("job", run: ScheduledRun("1"), waitingUpTo: .zero, policy: policy) { _ in
+                try await redlock.once("job", run: "1", waitingUpTo: .zero, policy: policy) { _ in
                     starts.withLock { $0.append(clock.time.wallMicroseconds / 1_000_000) }
                     throw Broken()
                 }

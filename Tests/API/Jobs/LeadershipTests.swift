@@ -34,7 +34,7 @@ struct LeadershipTests {
             let tasks = try (0..<2).map { _ in
                 let redlock = try Redlock(nodes: nodes)
                 return Task.detached {
-                    try await redlock.once("job", run: ScheduledRun("1"), waitingUpTo: .seconds(50)) { _ in 1 }
+                    try await redlock.once("job", run: "1", waitingUpTo: .seconds(50)) { _ in 1 }
                 }
             }
             var runs = 0
@@ -157,5 +157,18 @@ struct LeadershipTests {
         await #expect(throws: inner) {
             try await redlock.lead("r", pause: .zero) { throw $0.number == 1 ? inner : CancellationError() }
         }
+    }
+
+    @Test(
+        "only the loss of the leader's own lock is followed by another term",
+        arguments: [RedlockError(.lost, "", resource: "inner"), RedlockError(.unavailable, "", resource: "leader")])
+    func otherError(thrown: RedlockError) async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(1))
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.lead("leader", pause: .zero) { term in
+                throw term.number == 1 ? thrown : CancellationError()
+            }
+        }
+        #expect(error == thrown)
     }
 }

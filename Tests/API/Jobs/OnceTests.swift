@@ -11,7 +11,7 @@ struct OnceTests {
     private let clock = ManualClock()
     private let nodes: InMemoryNodes
     private let redlock: Redlock
-    private let run = ScheduledRun("1")
+    private let run = "1"
 
     init() throws {
         nodes = InMemoryNodes(1, clock: clock)
@@ -54,12 +54,11 @@ struct OnceTests {
         #expect(codes.withLock { $0 } == [attempts == 1 ? .attemptsExhausted : nil])
     }
 
-    @Test("`once` refuses a shared lock, and a name of more than 512 bytes", arguments: [false, true])
-    func invalid(isShared: Bool) async {
-        let name = String(repeating: "a", count: isShared ? 512 : 513)
-        let kind: LockKind<Lease> = isShared ? .shared : .exclusive
+    @Test("`once` refuses a name of more than 512 bytes")
+    func longName() async throws {
+        try await redlock.once(String(repeating: "a", count: 512), run: run, waitingUpTo: .zero) { _ in }
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.once(name, kind, run: run, waitingUpTo: .zero) { _ in }
+            try await redlock.once(String(repeating: "a", count: 513), run: run, waitingUpTo: .zero) { _ in }
         }
         #expect(error?.code == .invalidArgument)
     }
@@ -94,14 +93,14 @@ struct OnceTests {
     func innerDone() async throws {
         let inner = RedlockError(.heldByAnother, "held", resource: "inner")
         await #expect(throws: inner) {
-            try await redlock.once("job", run: ScheduledRun("1"), waitingUpTo: .zero) { _ in throw inner }
+            try await redlock.once("job", run: "1", waitingUpTo: .zero) { _ in throw inner }
         }
     }
 
-    @Test("a completed run is remembered until the next is due, even if `rememberedFor` is shorter")
+    @Test("a completed run is remembered until the next is due")
     func longPeriod() async throws {
         let run = try Schedule.every(.seconds(30 * 86_400)).dueRun()
-        try await redlock.once("job", run: run, waitingUpTo: .zero, rememberedFor: .seconds(1)) { _ in }
+        try await redlock.once("job", run: run, waitingUpTo: .zero) { _ in }
         await clock.advance(by: .seconds(60))
         #expect(try await redlock.once("job", run: run, waitingUpTo: .zero) { _ in true } == nil)
     }
@@ -110,7 +109,7 @@ struct OnceTests {
     func cancelledRun() async throws {
         let (started, start) = AsyncStream<Void>.makeStream()
         let task = Task {
-            try await redlock.once("job", run: ScheduledRun("1"), waitingUpTo: .zero) { _ in
+            try await redlock.once("job", run: "1", waitingUpTo: .zero) { _ in
                 start.finish()
                 try? await Task.sleep(for: .seconds(600))
             }
@@ -118,7 +117,7 @@ struct OnceTests {
         for await _ in started {}
         task.cancel()
         await #expect(throws: CancellationError.self) { try await task.value }
-        #expect(try await redlock.once("job", run: ScheduledRun("1"), waitingUpTo: .zero) { _ in true } == true)
+        #expect(try await redlock.once("job", run: "1", waitingUpTo: .zero) { _ in true } == true)
     }
 
     @Test("`once` throws, and does not return nil, while another process is still at the same run")

@@ -80,7 +80,7 @@ struct ScheduledJobTests {
         let redlock = try Redlock(nodes: nodes)
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.once(
-                "job", run: ScheduledRun("1"), waitingUpTo: .zero, policy: JobPolicy(timeLimit: .seconds(5))
+                "job", run: "1", waitingUpTo: .zero, policy: JobPolicy(timeLimit: .seconds(5))
             ) { _ in
                 await clock.advance(by: .seconds(100))
                 #expect(Task.isCancelled && nodes.isHeld("job"))
@@ -196,15 +196,11 @@ struct ScheduledJobTests {
         try await Redlock.withClient(nodes: nodes) { redlock in
             var tokens: [Int64] = []
             for name in ["1", "2", "2", "3"] {
-                try await redlock.once("job", .fenced, run: ScheduledRun(name), waitingUpTo: .zero) {
-                    tokens.append($0.lease.fencingToken)
+                try await redlock.once("job", .fenced, run: name, waitingUpTo: .zero) {
+                    tokens.append($0.fencingToken)
                 }
             }
             #expect(tokens.count == 3 && tokens[0] < tokens[1] && tokens[1] < tokens[2])
-            let error = await #expect(throws: RedlockError.self) {
-                try await redlock.once("job", .shared, run: ScheduledRun("4"), waitingUpTo: .zero) { _ in }
-            }
-            #expect(error?.code == .invalidArgument)
         }
     }
 }

@@ -60,4 +60,28 @@ struct StillRunningTests {
         #expect(warnings.withLock { $0.contains { $0.contains("the next run is due") } } == (seconds == 70))
         job.cancel()
     }
+
+    @Test("A cancelled job that blocks a shutdown is reported once, whatever cancelled it", arguments: [false, true])
+    func blocksShutdown(isCancelledByCaller: Bool) async throws {
+        let (gate, opening) = AsyncStream.makeStream(of: Void.self)
+        let stubborn = Task { for await _ in gate {} }
+        let hasBegun = Locked(false)
+        let job = Task {
+            try await redlock.once("job", run: "1", waitingUpTo: .zero) { _ in
+                hasBegun.withLock { $0 = true }
+                await stubborn.value
+            }
+        }
+        try await eventually("the job has begun") { hasBegun.withLock { $0 } }
+        if isCancelledByCaller { job.cancel() }
+        // A service often shuts its client down twice: by a signal, and at the end of a scope.
+        for _ in 1...2 {
+            _ = immediateTask { await redlock.shutdown() }
+            await clock.advance(by: .seconds(1))
+        }
+        await clock.advance(by: .seconds(60))
+        #expect(warnings.withLock { $0.count } == 1)
+        opening.finish()
+        _ = await job.result
+    }
 }

@@ -51,4 +51,19 @@ struct DetachTests {
         let detached = try #require(ticket.withLock { $0 })
         try await redlock.adopt(detached).release()
     }
+
+    @Test("A lease that is lost while it waits for a slow node gives no ticket")
+    func lost() async throws {
+        await clock.advance(by: .seconds(1))
+        let error = await #expect(throws: RedlockError.self) { try await lease.detachWithoutExtension() }
+        #expect(error?.code == .lost)
+    }
+
+    @Test("A client with other nodes does not call a ticket lost, because its lock may be held")
+    func otherNodes() async throws {
+        let ticket = try await lease.detachWithoutExtension()
+        let other = try Redlock(nodes: InMemoryNodes(5, clock: clock))
+        let error = await #expect(throws: RedlockError.self) { try await other.adopt(ticket) }
+        #expect(error?.code == .unavailable)
+    }
 }

@@ -33,7 +33,7 @@ struct OneServerTests {
         await clock.advance(by: .seconds(1))
         let request = immediateTask { try await other.withLock("s", waitingUpTo: .zero) { _ in } }
         let job = immediateTask {
-            try await other.once("job", run: ScheduledRun("1"), waitingUpTo: .zero) { _ in true }
+            try await other.once("job", run: "1", waitingUpTo: .zero) { _ in true }
         }
         await clock.advance(by: .seconds(1))
         #expect(await other.health.waiting == 2)

@@ -64,4 +64,26 @@ struct PublicValueTests {
         ]
         #expect(values.map { "\($0)" } == ["lost", "lost", "granted", "held", "shared"])
     }
+
+    @Test("a test can call the body of a job or a leader directly")
+    func bodies() async throws {
+        let clock = ManualClock()
+        let redlock = try Redlock(nodes: InMemoryNodes(1, clock: clock), configuration: .init(ttl: .seconds(60)))
+        let lease = try await redlock.acquire("job", .fenced, waitingUpTo: .zero)
+        #expect(lease.remaining > .seconds(50))
+        let run = Redlock.JobRun(name: "v1", dueTime: clock.now, lease: lease)
+        #expect(run.attempt == 1 && run.fencingToken == Redlock.Term(lease: lease).fencingToken)
+        await clock.advance(by: .seconds(60))
+        #expect(run.dueTime == Redlock.Timestamp(millisecondsSince1970: 1_700_001_000_000))
+        #expect(clock.now.description == "2023-11-14T22:31Z")
+        await lease.release()
+    }
+
+    @Test("a run of a schedule can be fenced, and is done once")
+    func dueRun() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(1, clock: ManualClock()))
+        let run = try Redlock.Schedule.every(.seconds(60)).dueRun(on: redlock)
+        #expect(try await redlock.once("job", .fenced, run: run, waitingUpTo: .zero) { $0.fencingToken > 0 } == true)
+        #expect(try await redlock.once("job", run: run.name, waitingUpTo: .zero) { _ in true } == nil)
+    }
 }

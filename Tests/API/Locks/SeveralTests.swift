@@ -169,7 +169,7 @@ struct SeveralTests {
             }.hasPrefix(plainOnly))
         #expect(
             await message {
-                try await redlock.once(["a", "b"], run: ScheduledRun("1"), ttl: .seconds(10), waitingUpTo: .zero) { _ in
+                try await redlock.once(["a", "b"], run: "1", ttl: .seconds(10), waitingUpTo: .zero) { _ in
                 }
             }.hasSuffix("got several"))
         #expect(

@@ -188,15 +188,14 @@ struct UnitTests {
     func slots() async throws {
         let clock = ManualClock()
         let redlock = try Redlock(nodes: InMemoryNodes(3, clock: clock))
-        // In production, the caller passes `try Schedule.every(.seconds(86_400)).dueRun()`.
-        func report(for slot: ScheduledRun) async throws -> Bool {
+        func report(for slot: String) async throws -> Bool {
             try await redlock.once("report", run: slot, waitingUpTo: .zero, rememberedFor: .seconds(60)) { _ in } != nil
         }
-        #expect(try await report(for: ScheduledRun("today")))
-        #expect(try await !report(for: ScheduledRun("today")))
-        #expect(try await report(for: ScheduledRun("tomorrow")))
+        #expect(try await report(for: "today"))
+        #expect(try await !report(for: "today"))
+        #expect(try await report(for: "tomorrow"))
         await clock.advance(by: .seconds(61))
-        #expect(try await report(for: ScheduledRun("today")))  // The nodes have forgotten it.
+        #expect(try await report(for: "today"))  // The nodes have forgotten it.
         await redlock.shutdown()
     }
 

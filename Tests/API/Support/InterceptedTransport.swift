@@ -6,9 +6,14 @@ import RedlockIO
 /// A transport to in-memory nodes that first passes each command to a test, which may delay or drop the command.
 final class InterceptedTransport: Transport {
     private let transport: any Transport
+    private let onFlush: () -> Void
     private let shouldSend: (Command) -> Bool
 
-    init(to nodes: InMemoryNodes, loop: EventLoop, shouldSend: @escaping (Command) -> Bool) {
+    init(
+        to nodes: InMemoryNodes, loop: EventLoop, onFlush: @escaping () -> Void = {},
+        shouldSend: @escaping (Command) -> Bool
+    ) {
+        self.onFlush = onFlush
         transport = InMemoryTransport(to: nodes, loop: loop, label: "")
         self.shouldSend = shouldSend
     }
@@ -25,6 +30,9 @@ final class InterceptedTransport: Transport {
     func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) { transport.listen(node, handler) }
     func stopListening(_ node: Int) { transport.stopListening(node) }
     func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) { transport.subscribe(isWanted, to: key, at: node) }
-    func flush() { transport.flush() }
+    func flush() {
+        transport.flush()
+        onFlush()
+    }
     func close() { transport.close() }
 }

@@ -139,7 +139,7 @@ struct OneContenderTests {
             #expect(script.takeAnswers() == [.refused(lock, refusal)], "an outage is not called contention")
             let another = script.acquire(wait: .zero)
             script.advance(by: .zero)
-            script.reply(0, .error("LOADING"))
+            while !script.unanswered(0).isEmpty { script.reply(0, .error("LOADING")) }
             #expect(script.takeAnswers() == [.refused(another, refusal)], "nor a moment later")
         }
     }

@@ -15,7 +15,7 @@ struct JobStoreTests {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.forTest(cluster.urls)
         let job = Task {
-            try await redlock.once("job", run: ScheduledRun("1"), ttl: .seconds(5), waitingUpTo: .zero) { _ in
+            try await redlock.once("job", run: "1", ttl: .seconds(5), waitingUpTo: .zero) { _ in
                 cluster.onAll("CONFIG", "SET", "maxmemory", "1")
             }
         }
@@ -32,7 +32,7 @@ struct JobStoreTests {
         let redlock = try Redlock.forTest(cluster.urls)
         let held = Locked<Lease?>(nil)
         let call = Task {
-            try await redlock.once("job", run: ScheduledRun("1"), ttl: .seconds(3_600), waitingUpTo: .zero) { run in
+            try await redlock.once("job", run: "1", ttl: .seconds(3_600), waitingUpTo: .zero) { run in
                 held.withLock { $0 = run.lease }
                 cluster.onAll("CONFIG", "SET", "maxmemory", "1")
                 return true
@@ -60,7 +60,7 @@ struct JobStoreTests {
         let monitor = try Conversation(["redis-cli", "-p", "\(cluster.nodes[0].port)", "monitor"])
         defer { monitor.process.signal(15) }
         await monitor.skip(to: "OK")
-        let call = Task { try await redlock.once("job", run: ScheduledRun("a"), waitingUpTo: .zero) { _ in } }
+        let call = Task { try await redlock.once("job", run: "a", waitingUpTo: .zero) { _ in } }
         while await monitor.readLine()?.contains("job:redlock-job") == false {}
         call.cancel()
         await #expect(throws: CancellationError.self) { try await call.value }
@@ -93,7 +93,7 @@ struct JobStoreTests {
         try await redlock.once("job", run: "a", waitingUpTo: .zero, rememberedFor: .seconds(86_400)) { _ in }
         try await nodes.waitUntilAllHave(key)
         nodes[0].delete(key)
-        #expect(try await redlock.once("job", run: ScheduledRun("a"), waitingUpTo: .zero) { _ in true } == nil)
+        #expect(try await redlock.once("job", run: "a", waitingUpTo: .zero) { _ in true } == nil)
         await redlock.shutdown()
         #expect((.seconds(80_000) ... .seconds(86_400)).contains(nodes[0].lifetime(of: key)))
     }
@@ -102,7 +102,7 @@ struct JobStoreTests {
     func released() async throws {
         let redlock = try await startNodes(1, on: .memory).client()
         await #expect(throws: RedlockError.self) {
-            try await redlock.once("job", run: ScheduledRun("a"), waitingUpTo: .zero) { await $0.lease.release() }
+            try await redlock.once("job", run: "a", waitingUpTo: .zero) { await $0.lease.release() }
         }
         #expect(try await redlock.jobStatus(of: "job")?.lastFailure != nil)
     }
@@ -113,7 +113,7 @@ struct JobStoreTests {
         let (redlock, events) = try nodes.observed()
         nodes.occupy("job:redlock-job", for: .seconds(600))
         let call = Task {
-            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60), waitingUpTo: .zero) { _ in }
+            try await redlock.once("job", run: "a", ttl: .seconds(60), waitingUpTo: .zero) { _ in }
         }
         await events.wait(for: .acquired)
         nodes.delete("job")
@@ -128,12 +128,12 @@ struct JobStoreTests {
         let nodes = try await startNodes(3, on: .redis)
         let redlock = try nodes.client()
         nodes[0].occupy("a:redlock-job", for: .seconds(600))
-        #expect(try await redlock.once("a", run: ScheduledRun("1"), waitingUpTo: .zero) { _ in true } == true)
+        #expect(try await redlock.once("a", run: "1", waitingUpTo: .zero) { _ in true } == true)
         nodes.occupy("b:redlock-job", for: .seconds(600))
         let error = await #expect(throws: RedlockError.self) { try await redlock.jobStatus(of: "b") }
         #expect(error?.description.contains("'b:redlock-job' does not contain a job record; delete it") == true)
         let refusal = await #expect(throws: RedlockError.self) {
-            try await redlock.once("b", run: ScheduledRun("1"), ttl: .seconds(5), waitingUpTo: .seconds(60)) { _ in }
+            try await redlock.once("b", run: "1", ttl: .seconds(5), waitingUpTo: .seconds(60)) { _ in }
         }
         #expect(refusal?.code == .unavailable)
         nodes.delete("b:redlock-job")
@@ -148,7 +148,7 @@ struct JobStoreTests {
         let (redlock, other) = (try nodes.client(), try nodes.client())
         let (leases, began) = AsyncStream<Lease>.makeStream()
         let call = Task {
-            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60), waitingUpTo: .zero) { run in
+            try await redlock.once("job", run: "a", ttl: .seconds(60), waitingUpTo: .zero) { run in
                 began.yield(run.lease)
                 try? await Task.sleep(for: .seconds(600))
             }
@@ -165,7 +165,7 @@ struct JobStoreTests {
         let code: RedlockError.Code = cause == "loss" ? .lost : .shutDown
         #expect(cause == "caller" ? error is CancellationError : (error as? RedlockError)?.code == code)
         let attempt = try await other.once(
-            "job", run: ScheduledRun("a"), waitingUpTo: .zero, policy: JobPolicy(retryDelay: .milliseconds(1))
+            "job", run: "a", waitingUpTo: .zero, policy: JobPolicy(retryDelay: .milliseconds(1))
         ) { $0.attempt }
         #expect(attempt == (cause == "loss" ? 2 : 1))
     }
@@ -194,7 +194,7 @@ private struct JobChecks {
         _ job: String, run: String, by redlock: Redlock, attempts: Int = 3, _ body: () async throws -> Void = {}
     ) async throws -> Int? {
         let policy = JobPolicy(attempts: attempts, retryDelay: .milliseconds(10))
-        return try await redlock.once(job, run: ScheduledRun(run), waitingUpTo: .seconds(60), policy: policy) { run in
+        return try await redlock.once(job, run: run, waitingUpTo: .seconds(60), policy: policy) { run in
             try await body()
             return run.attempt
         }
@@ -214,7 +214,7 @@ private struct JobChecks {
         try await attempt("b", run: "slow", by: one) { () throws in
             #expect(try await other.tryAcquire("b") == nil)
             let error = await #expect(throws: RedlockError.self) {
-                try await other.once("b", run: ScheduledRun("next"), waitingUpTo: .zero) { _ in }
+                try await other.once("b", run: "next", waitingUpTo: .zero) { _ in }
             }
             #expect(error?.code == .heldByAnother)
             #expect(try await attempt("b", run: "done", by: other) == nil)

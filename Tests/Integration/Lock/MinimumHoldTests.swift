@@ -51,10 +51,10 @@ struct MinimumHoldTests {
     func ranges() async throws {
         let redlock = try Redlock(nodes: ["redis://127.0.0.1:1"])
         for body in [
-            { _ = try await redlock.once("a", run: ScheduledRun(""), ttl: .seconds(5), waitingUpTo: .zero) { _ in } },
+            { _ = try await redlock.once("a", run: "", ttl: .seconds(5), waitingUpTo: .zero) { _ in } },
             {
                 _ = try await redlock.once(
-                    "a", run: ScheduledRun("b"), ttl: .seconds(5), waitingUpTo: .zero, rememberedFor: .zero
+                    "a", run: "b", ttl: .seconds(5), waitingUpTo: .zero, rememberedFor: .zero
                 ) { _ in }
             },
             {
