@@ -68,7 +68,7 @@ help:
 	@echo "make sanitize  the tests with threads and sockets under both sanitizers; TRAITS= adds stores"
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
 	@echo "make sim       the simulator: all scenarios, small runs in full, and sweeps of SIM_SEEDS seeds (3,000)"
-	@echo "make mutants   check that the simulator notices each deliberate bug"
+	@echo "make mutants   check that the simulator or a test notices each deliberate bug"
 	@echo "make compare   run this library, redis-py and pottery through the same faults on real servers (ten minutes)"
 	@echo "make charts    draw the charts of the documentation again, with the simulator"
 	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
@@ -201,10 +201,11 @@ sim: redlock-sim
 		"$$sim" determinism --profile $$profile --seeds 20; \
 		"$$sim" sweep --profile $$profile --seed 1000 --seeds 100; done
 
-# Builds a second simulator, from a copy of the core with deliberate bugs.
+# Builds a second simulator, from a copy of the core with deliberate bugs. Then the same for the tests of the other layers.
 mutants: redlock-sim
 	@$(built)-sim mutants
 	@$(built)-sim explore plain-2 --depth 1 --mutant validity-ignores-elapsed >/dev/null; [ $$? = 1 ]
+	@.ci/mutants
 
 # Draws the charts of the documentation again.
 charts: redlock-sim

@@ -1,4 +1,5 @@
 import RedlockCore
+import RedlockIO
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -8,11 +9,12 @@ import Testing
 /// What the scripts do about states that the node model does not have. Tests/Stores/Contract has the rest.
 @Suite(.throttled(.servers))
 struct ScriptTests {
-    private func acquirePermit(_ cluster: LocalCluster, _ permit: UInt16, owner: UInt64) -> Answer {
+    private func acquirePermit(_ cluster: LocalCluster, _ permit: UInt16, of count: UInt16 = 2, owner: UInt64) -> Answer
+    {
         cluster.answer(
             to: Command(
                 .verb(.acquire(milliseconds: 60_000, .contended)), key: [0x6b], ownerID: OwnerID(number: owner),
-                mode: .permit(permit, of: 2)))
+                mode: .permit(permit, of: count)))
     }
 
     @Test("Redis computes the same digests", arguments: [Script.release, .extend, .acquire, .acquireShared, .raise])
@@ -35,6 +37,35 @@ struct ScriptTests {
         cluster.nodes[0].command("PEXPIRE", "k", "0")
         #expect([0, 1].map { acquirePermit(cluster, $0, owner: 2 + UInt64($0)) } == [.granted, .granted])
         #expect(acquirePermit(cluster, 0, owner: 4).vote == .heldByAnother)
+    }
+
+    @Test("The set of holders expires, so that a holder that dies leaves nothing behind")
+    func holdersExpire() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        #expect(acquirePermit(cluster, 0, owner: 1) == .granted)
+        #expect(cluster.nodes[0].command("PTTL", "k{k}:redlock-holders") != .integer(-1))
+    }
+
+    @Test(
+        "A request overtakes a waiter only if the permits that they may use leave room for both",
+        arguments: [([0], "2", false), ([2], "2", true), ([2, 3], "\(Want.whole)", false)] as [([UInt16], String, Bool)]
+    )
+    func room(taken: [UInt16], waiter: String, isGranted: Bool) throws {
+        let cluster = try LocalCluster(nodes: 1)
+        for permit in taken { #expect(acquirePermit(cluster, permit, of: 4, owner: UInt64(permit) + 1) == .granted) }
+        let expiry = WallClock.microseconds / 1_000 + 60_000
+        cluster.nodes[0].command("ZADD", "k{k}:redlock-queue", "0", "0 \(expiry) 120000 0 \(waiter)")
+        #expect((acquirePermit(cluster, 1, owner: 9) == .granted) == isGranted)
+    }
+
+    @Test("Without the permission for TIME, a contended lock is still acquired and released")
+    func withoutTime() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        cluster.nodes[0].command("ACL", "SETUSER", "default", "-time")
+        let verbs: [Verb] = [.acquire(milliseconds: 60_000, .contended), .release()]
+        for verb in verbs {
+            #expect(cluster.answer(to: Command(.verb(verb), key: [0x6b], ownerID: OwnerID(number: 1))).vote == .granted)
+        }
     }
 }
 

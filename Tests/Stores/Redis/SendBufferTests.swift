@@ -53,6 +53,16 @@ struct SendBufferTests {
         #expect(taken(from: &sendBuffer) == [first, first, bytes(acquire, release, acquire)])
     }
 
+    @Test("A node that leaves a shared buffer still expects a reply for each of its commands")
+    func expectationsAfterSplit() {
+        var sendBuffer = SendBuffer()
+        sendBuffer.add(acquire, for: NodeSet(first: 2))
+        sendBuffer.add(release, for: NodeSet(0))
+        var expected: [[Command.Operation?]] = [[], []]
+        _ = sendBuffer.handOut { expected[$0] = $2.map(\.operation) }
+        #expect(expected == [[acquire.operation, release.operation], [acquire.operation]])
+    }
+
     @Test("TIME commands keep their order, and are not carried over to a new connection")
     func clock() {
         var sendBuffer = SendBuffer()

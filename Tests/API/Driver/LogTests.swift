@@ -1,0 +1,123 @@
+import RedlockPlatform
+import RedlockTestSupport
+import RedlockTesting
+import Testing
+
+@testable import Redlock
+
+@Suite("What a service logs at the level info", .timeLimit(.minutes(2)), .throttled(.tasks))
+struct LogTests {
+    private let clock = ManualClock()
+    private let nodes: InMemoryNodes
+    private let redlock: Redlock
+    private let stream: Redlock.Events
+
+    init() throws {
+        nodes = InMemoryNodes(1, clock: clock, keepsKeys: false)
+        redlock = try Redlock(nodes: nodes)
+        stream = redlock.events(bufferingNewest: 100_000)
+    }
+
+    /// Shuts the client down, and returns all events after that of the first connection.
+    private func events() async -> [Redlock.Event] {
+        await redlock.shutdown()
+        return await stream.dropFirst().reduce(into: []) { $0.append($1) }
+    }
+
+    private func log() async -> [Redlock.Event] { await events().filter { $0.severity >= .info } }
+
+    private func request(failing: Bool) async {
+        if failing { nodes[0].refuse(with: "MISCONF") } else { nodes[0].accept() }
+        let result: Void? = try? await redlock.withLock("r", waitingUpTo: .zero) { _ in }
+        #expect((result == nil) == failing)
+    }
+
+    @Test("An outage under many leases and requests gives its beginning and its end, and metrics see every failure")
+    func outage() async throws {
+        var leases: [Lease] = []
+        for number in 1...10 { leases.append(try await redlock.acquire("lease \(number)", waitingUpTo: .zero)) }
+        for _ in 1...12 {
+            await request(failing: true)
+            await clock.advance(by: .seconds(1))
+        }
+        nodes[0].accept()
+        await clock.advance(by: .seconds(15))
+        for lease in leases { #expect(await lease.release()) }
+        let events = await events()
+        let log = events.filter { $0.severity >= .info }
+        #expect(log.map(\.kind) == [.refused, .renewalFailed, .recovered])
+        #expect(log.map(\.severity) == [.error, .warning, .info])
+        let renewals = events.count { $0.kind == .renewalFailed }
+        #expect(events.count { $0.kind == .refused } == 12 && renewals >= 10)
+        #expect(log.last?.reason?.hasSuffix("requests 12, renewals \(renewals)") == true)
+    }
+
+    @Test("Requests that fail now and then are one incident, and a later failure begins another")
+    func flapping() async throws {
+        for _ in 1...10 {
+            await request(failing: true)
+            await clock.advance(by: .milliseconds(4_999))
+            await request(failing: false)
+        }
+        await clock.advance(by: .milliseconds(1))
+        for failing in [false, false, true] { await request(failing: failing) }
+        #expect(await log().map(\.kind) == [.refused, .recovered, .refused])
+    }
+
+    @Test("A failure that lasts is reported again every five minutes", arguments: [(299, 1), (300, 2)])
+    func reminder(seconds: Int, lines: Int) async throws {
+        await request(failing: true)
+        await clock.advance(by: .seconds(seconds))
+        await request(failing: true)
+        #expect(await log().map(\.kind) == Array(repeating: .refused, count: lines))
+    }
+
+    @Test("A refusal by another client's lock ends an incident, and begins none")
+    func contention() async throws {
+        nodes.holdAsAnotherClient("taken", for: .seconds(60))
+        await request(failing: true)
+        nodes[0].accept()
+        await clock.advance(by: .seconds(5))
+        for _ in 1...2 { #expect(try await redlock.tryAcquire("taken") == nil) }
+        #expect(await log().map(\.kind) == [.refused, .recovered])
+    }
+
+    @Test("A leader says when it starts, and why it stops")
+    func leader() async throws {
+        try? await redlock.lead("scheduler") { _ in
+            await redlock.shutdown()
+            try await Task.sleep(for: .seconds(60))
+        }
+        let log = await log()
+        #expect(log.map(\.kind) == [.startedLeading, .stoppedLeading] && log.allSatisfy { $0.severity == .info })
+        #expect(log.map(\.resource) == ["scheduler", "scheduler"])
+        #expect(log.map(\.reason) == [nil, "the client was shut down"])
+    }
+
+    @Test("One event gives both lengths of a quarantine, for the client's TTL", arguments: [(30, 36), (60, 66)])
+    func quarantine(ttl: Int, length: Int) async throws {
+        let redlock = try Redlock(nodes: nodes, configuration: .init(ttl: .seconds(ttl)))
+        let events = redlock.events()
+        nodes[0].restart()
+        await clock.advance(by: .seconds(120))
+        await redlock.shutdown()
+        let lines = await events.filter { "\($0)".contains("quarantine") }.reduce(into: []) { $0.append("\($1)") }
+        #expect(lines.count == 1 && lines[0].contains("requests wait 3 s, jobs and leaders wait \(length) s"))
+    }
+
+    @Test("A stream has no steps of the algorithm, and only general kinds of events about nodes")
+    func publicKinds() async throws {
+        nodes.holdAsAnotherClient("r", for: .seconds(1))
+        let call = immediateTask { try await redlock.acquire("r", waitingUpTo: .seconds(60)) }
+        await clock.advance(by: .seconds(3))
+        let lease = try await call.value
+        await clock.advance(by: .seconds(6))
+        await lease.release()
+        nodes[0].restart()
+        await clock.advance(by: .seconds(6))
+        let expected: Set<Redlock.Event.Kind> = [
+            .vote, .acquired, .released, .nodeUnavailable, .nodeAvailable, .nodeQuarantined,
+        ]
+        #expect(await Set(events().map(\.kind)) == expected)
+    }
+}
