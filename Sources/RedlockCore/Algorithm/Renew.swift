@@ -177,12 +177,22 @@ struct HeldLease: Sendable {
         let reached = Rules.validUntil(start: renewal.start, ttl: renewal.ttl, drift: policy.drift(of: renewal.ttl))
         // A renewal never shortens the validity, just as the nodes never shorten a key's expiry.
         validUntil = min(max(validUntil, reached), maximumHoldEnd)
+        let scheduledStart = isFailing ? regularStart(before: renewal.start) : renewal.start
         keysExpireAt = max(keysExpireAt, renewal.start + renewal.ttl)
         isFailing = false
         clockGain = nil
         // The next renewal is due one interval after this renewal started. A renewal with an unusually short TTL can
         // make the next one due earlier.
-        nextRenewal = regularRenewal(after: min(renewal.start, keysExpireAt - ttl))
+        nextRenewal = regularRenewal(after: min(scheduledStart, keysExpireAt - ttl))
+    }
+
+    /// Returns the time at which the latest regular renewal would have started if none had failed.
+    ///
+    /// Retries have jitter. If the schedule continued from a retry, leases that were renewed in one batch would each
+    /// need a call of their own from then on.
+    private func regularStart(before retry: Instant) -> Instant {
+        let sinceSuccess = max(retry - (keysExpireAt - ttl), .zero)
+        return retry - Nanoseconds(sinceSuccess.count % Rules.renewalInterval(ttl: ttl).count)
     }
 
     mutating func planRetry(at context: inout Context) {

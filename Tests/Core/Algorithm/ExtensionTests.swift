@@ -401,6 +401,21 @@ extension ExtensionTests {
         }
     }
 
+    @Test(
+        "Retries do not shift the regular renewals, so leases that shared a batch stay together",
+        arguments: [(failingUntil: 6, next: 10), (12, 15)] as [(Int64, Int64)])
+    func scheduleAfterRetries(failingUntil: Int64, next: Int64) {
+        play(nodes: 1) { script in
+            let start = script.now
+            _ = script.hold(ttl: .seconds(30), autoRenew: true)
+            repeat {
+                script.advance(to: script.engine.sessions.deadline)
+                script.reply(0, script.now < start + .seconds(failingUntil) ? .error("NOREPLICAS") : .granted)
+            } while script.now < start + .seconds(failingUntil)
+            #expect(script.engine.sessions.deadline == start + .seconds(next))
+        }
+    }
+
     @Test("A failed self-extension is repeated several times before the lease is lost")
     func repeatedTries() {
         play(nodes: 1) { script in
