@@ -19,9 +19,6 @@ extension Redlock.Event.Kind {
     package static let renewed = Self(rawValue: "renewed")
     /// The lease's key was set on a node where it was missing. `node` is the node's endpoint.
     package static let repaired = Self(rawValue: "repaired")
-    /// A job's run was interrupted by cancellation or by the client's shutdown. Another process can retry the
-    /// run.
-    package static let runInterrupted = Self(rawValue: "runInterrupted")
     /// More than 16,384 releases were waiting for a node to reconnect, so the client dropped the oldest
     /// release. That lock's key stays on the node until its TTL expires.
     package static let releaseDropped = Self(rawValue: "releaseDropped")
@@ -91,12 +88,14 @@ extension Redlock.Event {
         var event = self
         event.severity = severity
         switch kind {
-        case .queued, .attempt, .fencingTokenRaised, .retry, .renewed, .repaired, .runInterrupted, .releaseDropped,
+        case .queued, .attempt, .fencingTokenRaised, .retry, .renewed, .repaired, .releaseDropped,
             .overloaded, .noProgress:
             return nil
         case .dropped, .minimumHoldLost: event.kind = .releaseFailed
         case .runDelayed: event.kind = .stillWaiting
-        case .runSkipped: event.kind = .runFailed
+        case .runSkipped:
+            event.kind = .runFailed
+            event.reason = reason.map { "skipped: \($0)" }
         case .nodeConnected, .nodeResponsive: event.kind = .nodeAvailable
         case .nodeDisconnected, .nodeStalled: event.kind = .nodeUnavailable
         case .nodeExpiresEarly, .sameServer, .nodeUnverified, .nodeEvicts, .credentialsFailed, .notificationsDenied:

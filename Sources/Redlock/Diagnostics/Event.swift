@@ -25,7 +25,8 @@ extension Redlock {
             public static let refused = Kind(rawValue: "refused")
             /// A node voted on an attempt or a renewal. ``Event/votes`` contains only that vote. For metrics by node.
             public static let vote = Kind(rawValue: "vote")
-            /// A renewal failed. The lease is still valid, and the client retries.
+            /// A renewal failed. The lease is still valid, and the client retries. Not reported while a renewal only
+            /// waits for a node that hangs; `nodeUnavailable` reports that node.
             public static let renewalFailed = Kind(rawValue: "renewalFailed")
             /// The lease cannot be kept, and its holder has been told to stop. Not reported for a shutdown.
             public static let lost = Kind(rawValue: "lost")
@@ -34,11 +35,11 @@ extension Redlock {
             /// The lease has ended, but the nodes may not know: no quorum confirmed its release or its minimum hold, or
             /// it was deallocated without a release. The lock may stay held until its TTL expires.
             public static let releaseFailed = Kind(rawValue: "releaseFailed")
-            /// Locking works again, and no request, renewal or release has failed for 5 s. ``Event/reason`` counts the
-            /// failures.
+            /// Requests, renewals or releases succeed again, and none has failed for 5 s. ``Event/reason`` names the
+            /// operation, and counts its failures.
             public static let recovered = Kind(rawValue: "recovered")
-            /// A leader or a job keeps waiting because of a problem, such as an outage, another program's key or a
-            /// failed attempt. Each reason is reported once. Not reported if another client simply holds the lock.
+            /// `lead` or `runOnSchedule` keeps waiting because of a problem, such as an outage or another program's
+            /// key, or a job waits to retry a failed attempt. Not reported if another client simply holds the lock.
             public static let stillWaiting = Kind(rawValue: "stillWaiting")
             /// A body may be stuck: it is still running 5 s after it was cancelled, or the next run of its schedule is
             /// due. A shutdown waits for such a body.
@@ -55,6 +56,8 @@ extension Redlock {
             /// ``Event/code`` is `attemptsExhausted`. If a process dies during an attempt, the next holder of the job's
             /// lock reports the failure.
             public static let runFailed = Kind(rawValue: "runFailed")
+            /// A run was interrupted by cancellation or by a shutdown. Another process can repeat it at once.
+            public static let runInterrupted = Kind(rawValue: "runInterrupted")
             /// A node is connected, or answers in time again.
             public static let nodeAvailable = Kind(rawValue: "nodeAvailable")
             /// A node is unreachable, rejects this client, or has not answered within the node timeout. During one
@@ -140,7 +143,7 @@ extension Redlock.Event: CustomStringConvertible {
             ("expires in", expiresIn?.millisecondsText),
             ("retrying in", retryIn?.millisecondsText),
             ("requests wait", quarantineEndsIn?.secondsText),
-            ("jobs and leaders wait", jobQuarantineEndsIn?.secondsText),
+            ("jobs and leaders wait at least", jobQuarantineEndsIn?.secondsText),
             ("waited", waited?.millisecondsText),
             ("held for", held?.millisecondsText),
         ]

@@ -34,10 +34,10 @@ extension Redlock {
         let (stream, continuation) = AsyncStream<Event>.makeStream(bufferingPolicy: .bufferingNewest(max(limit, 1)))
         let dropped = Locked(0)
         let observers = driver.observers
-        let incident = Locked(Incident())
+        let incidents = Locked(Incidents())
         let id = observers.add { [clock = driver.clock] in
             var event = $0
-            let end = incident.withLock { $0.record(&event, at: clock.now()) }
+            let end = incidents.withLock { $0.record(&event, at: clock.now()) }
             for case let next? in [end, event.published] {
                 if case .dropped = continuation.yield(next) { dropped.withLock { $0 += 1 } }
             }

@@ -41,7 +41,7 @@ package struct JobHolder<Held: Lease>: Sendable {
                         .unavailable, message: "too few nodes could read and write the job's record", votes: votes)
                 }
                 try WaitScope.check()
-                await backOff()
+                await backOff(isInterruptible: true)
             case .askNodes, .release: break
             }
         }
@@ -83,7 +83,7 @@ package struct JobHolder<Held: Lease>: Sendable {
             // further retries could not reach the nodes.
             guard outcome == .succeeded, hasTime, !lease.state.releaseBegun else { return votes }
             onRetry(lease.driver.votes(votes))
-            await backOff()
+            await backOff(isInterruptible: false)
         }
         return nil
     }
@@ -92,8 +92,8 @@ package struct JobHolder<Held: Lease>: Sendable {
         machine.receive(await lease.driver.adminRequest(machine.nodeRequest))
     }
 
-    private func backOff() async {
-        await Sleep(until: clock.now() + Self.retryInterval, isInterruptible: false).wait(on: lease.driver)
+    private func backOff(isInterruptible: Bool) async {
+        await Sleep(until: clock.now() + Self.retryInterval, isInterruptible: isInterruptible).wait(on: lease.driver)
     }
 
     private func error(_ code: RedlockError.Code, message: String, votes: [Vote]) -> RedlockError {

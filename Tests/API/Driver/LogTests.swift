@@ -42,14 +42,18 @@ struct LogTests {
         }
         nodes[0].accept()
         await clock.advance(by: .seconds(15))
+        await request(failing: false)
         for lease in leases { #expect(await lease.release()) }
         let events = await events()
         let log = events.filter { $0.severity >= .info }
-        #expect(log.map(\.kind) == [.refused, .renewalFailed, .recovered])
-        #expect(log.map(\.severity) == [.error, .warning, .info])
+        #expect(log.map(\.kind) == [.refused, .renewalFailed, .recovered, .recovered])
+        #expect(log.map(\.severity) == [.error, .warning, .info, .info])
         let renewals = events.count { $0.kind == .renewalFailed }
         #expect(events.count { $0.kind == .refused } == 12 && renewals >= 10)
-        #expect(log.last?.reason?.hasSuffix("requests 12, renewals \(renewals)") == true)
+        #expect(
+            log.suffix(2).map(\.reason) == [
+                "renewals succeed again; \(renewals) had failed", "requests succeed again; 12 had failed",
+            ])
     }
 
     @Test("Requests that fail now and then are one incident, and a later failure begins another")
@@ -62,6 +66,35 @@ struct LogTests {
         await clock.advance(by: .milliseconds(1))
         for failing in [false, false, true] { await request(failing: failing) }
         #expect(await log().map(\.kind) == [.refused, .recovered, .refused])
+    }
+
+    @Test("A successful renewal does not end an incident of requests")
+    func onlyRenewals() async throws {
+        let lease = try await redlock.acquire("held", waitingUpTo: .zero)
+        nodes[0].refuse(with: "OOM")
+        for _ in 1...3 {
+            await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("r") }
+            await clock.advance(by: .seconds(12))
+        }
+        #expect(await lease.release())
+        #expect(await log().map(\.kind) == [.refused])
+    }
+
+    @Test("An outage is reported although an earlier incident ended while the client was idle")
+    func afterIdleTime() async throws {
+        for failing in [true, false] { await request(failing: failing) }
+        await clock.advance(by: .seconds(15))
+        for _ in 1...2 { await request(failing: true) }
+        #expect(await log().map(\.kind) == [.refused, .refused])
+    }
+
+    @Test("A job that a shutdown interrupts says so")
+    func interrupted() async throws {
+        try? await redlock.once("job", run: "1", waitingUpTo: .zero) { _ in
+            await redlock.shutdown()
+            try await Task.sleep(for: .seconds(60))
+        }
+        #expect(await log().map(\.kind) == [.runStarted, .runInterrupted])
     }
 
     @Test("A failure that lasts is reported again every five minutes", arguments: [(299, 1), (300, 2)])
@@ -102,7 +135,7 @@ struct LogTests {
         await clock.advance(by: .seconds(120))
         await redlock.shutdown()
         let lines = await events.filter { "\($0)".contains("quarantine") }.reduce(into: []) { $0.append("\($1)") }
-        #expect(lines.count == 1 && lines[0].contains("requests wait 3 s, jobs and leaders wait \(length) s"))
+        #expect(lines.count == 1 && lines[0].contains("requests wait 3 s, jobs and leaders wait at least \(length) s"))
     }
 
     @Test("A stream has no steps of the algorithm, and only general kinds of events about nodes")
