@@ -1,3 +1,4 @@
+import RedlockPlatform
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -16,5 +17,17 @@ struct AddressRaceTests {
         #expect(race.sockets.count == 1 && race.nextStart != nil)
         race.close()
         #expect(race.sockets.isEmpty && race.nextStart == nil)
+    }
+
+    @Test("A socket that was refused does not win, and the next address waits for its turn")
+    func refused() throws {
+        let addresses = try SocketAddress.resolve(host: "127.0.0.1", port: 1, numeric: true).get()
+        var race = AddressRace(addresses + addresses)
+        let start = BootClock.nanoseconds
+        let socket = try #require(race.startNext() as Int32?)
+        #expect(race.nextStart ?? 0 >= start + 250_000_000)
+        var entry = pollfd(fd: socket, events: Int16(POLLOUT), revents: 0)
+        #expect(unsafe poll(&entry, 1, 60_000) == 1)
+        #expect(race.finish(socket) == false && race.error == ECONNREFUSED && race.sockets.isEmpty)
     }
 }

@@ -1,4 +1,5 @@
 import Dispatch
+import RedlockHost
 import RedlockPlatform
 import RedlockTestSupport
 import Testing
@@ -53,5 +54,44 @@ struct EventLoopTests {
             }
         }
         try await loop.evaluate { loop.stop() }
+    }
+
+    @Test("A reply that arrives before the timer is handled is read first, so that its command does not time out")
+    func replyBeforeTimer() async throws {
+        let loop = try EventLoop()
+        let order = Locked<[String]>([])
+        let (early, late) = (try Self.pipe(), try Self.pipe())
+        try loop.start(onTimer: { order.withLock { $0.append("timer") } }, onIteration: {})
+        var watches: [EventLoop.WatchID] = []
+        try await loop.evaluate {
+            var byte: UInt8 = 0
+            watches.append(
+                try loop.watch(early[0], interest: .read) { _ in
+                    _ = unsafe read(early[0], &byte, 1)
+                    // The process is paused here, and a reply arrives.
+                    _ = unsafe write(late[1], &byte, 1)
+                })
+            watches.append(
+                try loop.watch(late[0], interest: .read) { _ in
+                    _ = unsafe read(late[0], &byte, 1)
+                    order.withLock { $0.append("reply") }
+                })
+            _ = unsafe write(early[1], &byte, 1)
+            loop.wake(at: loop.time.nanoseconds - 1)
+            // The timer and the first socket are then ready in the same iteration.
+            usleep(50_000)
+        }
+        try await eventually("both are handled") { order.withLock { $0.count >= 2 } }
+        try await loop.evaluate {
+            for watch in watches { loop.unwatch(watch) }
+            loop.stop()
+        }
+        for descriptor in early + late { close(descriptor) }
+        #expect(order.withLock { $0 } == ["reply", "timer"])
+    }
+
+    private static func pipe() throws -> [Int32] {
+        let (one, other) = try socketPair()
+        return [one, other]
     }
 }

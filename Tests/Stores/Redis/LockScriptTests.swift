@@ -1,0 +1,151 @@
+import RedlockCore
+import RedlockIO
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockRedis
+
+/// Rare states that the random commands of Tests/Stores/Contract seldom reach, set up directly on a server.
+@Suite(.throttled(.servers))
+struct LockScriptTests {
+    private static let (holders, queue) = ("k{k}:redlock-holders", "k{k}:redlock-queue")
+    private static let permit = Mode.permit(0, of: 2)
+    private static let acquire = Verb.acquire(milliseconds: 60_000, .contended)
+    private static let entry = WaitQueue.Entry(order: .init(arrival: .seconds(9)), milliseconds: 60_000)
+
+    private let cluster: LocalCluster
+    private var server: LocalNode { cluster.nodes[0] }
+
+    init() throws { cluster = try LocalCluster(nodes: 1) }
+
+    @discardableResult
+    private func send(_ verb: Verb, by owner: UInt64, _ mode: Mode = .exclusive, entry: WaitQueue.Entry? = nil)
+        -> Answer
+    {
+        cluster.answer(to: Command(.verb(verb), key: [0x6b], ownerID: OwnerID(number: owner), mode: mode, entry: entry))
+    }
+
+    private func number(_ words: String...) -> Int64? {
+        if case .integer(let number) = server.command(words) { number } else { nil }
+    }
+
+    /// Lets a holder of the first permit expire, while a holder of the second keeps the keys alive.
+    private func expireFirstPermit() {
+        send(Self.acquire, by: 1, Self.permit)
+        send(Self.acquire, by: 2, .permit(1, of: 2))
+        #expect(number("ZADD", Self.holders, "XX", "CH", "1", "0 \(OwnerID(number: 1))") == 1)
+    }
+
+    @Test("An expired permit is neither extended nor restored once another client has taken it")
+    func expiredPermit() {
+        expireFirstPermit()
+        #expect(send(.extend(milliseconds: 60_000), by: 1, Self.permit) == .missing)
+        #expect(send(Self.acquire, by: 3, Self.permit) == .granted)
+        #expect(number("ZCARD", Self.holders) == 2, "the expired holder is removed")
+        #expect(send(.repair(milliseconds: 60_000), by: 1, Self.permit).vote == .heldByAnother)
+    }
+
+    @Test("Holders whose lock key was deleted do not count, and are removed", arguments: [1, 300])
+    func orphanedHolders(count: UInt64) {
+        for owner in 1...count { send(Self.acquire, by: owner, .shared) }
+        server.command("DEL", "k")
+        #expect(send(.extend(milliseconds: 60_000), by: 1, .shared) == .missing)
+        #expect(send(Self.acquire, by: 999, Self.permit) == .granted)
+        #expect(number("ZCARD", Self.holders) == 1)
+    }
+
+    @Test("A semaphore whose holders were evicted grants nothing until its key expires")
+    func evictedHolders() {
+        send(Self.acquire, by: 1, Self.permit)
+        server.command("DEL", Self.holders)
+        #expect(send(Self.acquire, by: 2, Self.permit).vote == .heldByAnother)
+    }
+
+    @Test("The release of the last live holder leaves no key")
+    func lastHolder() {
+        expireFirstPermit()
+        send(.release(), by: 2, .permit(1, of: 2))
+        #expect(number("DBSIZE") == 0)
+    }
+
+    @Test("A reader beyond the limit gets an error, and no grant")
+    func readerLimit() {
+        send(Self.acquire, by: 1, .shared)
+        let fill = "for i = 2, \(Limits.readers) do redis.call('ZADD', KEYS[1], 1e15, i) end"
+        server.command("EVAL", fill, "1", Self.holders)
+        #expect(send(Self.acquire, by: 2, .shared).errorKind != nil)
+    }
+
+    @Test("A repair gives a key that is still there the whole TTL")
+    func repair() {
+        send(Self.acquire, by: 1)
+        #expect(send(.repair(milliseconds: 600_000), by: 1) == .granted)
+        #expect(number("PTTL", "k") ?? 0 > 60_000)
+    }
+
+    @Test(
+        "A queue expires, a release reserves the lock for its head, and a grant ends the wait",
+        arguments: [Mode.exclusive, .shared])
+    func waiter(mode: Mode) {
+        send(Self.acquire, by: 1)
+        #expect(send(Self.acquire, by: 2, mode, entry: Self.entry).vote == .heldByAnother)
+        #expect(number("PTTL", Self.queue) ?? 0 > 0)
+        send(.release(), by: 1)
+        #expect(number("EXISTS", "k") == 1)
+        #expect(send(Self.acquire, by: 2, mode, entry: Self.entry) == .granted)
+        #expect(number("EXISTS", Self.queue) == 0)
+    }
+
+    @Test("Malformed entries of a queue block nobody")
+    func malformedEntry() {
+        server.command("ZADD", Self.queue, "0", "0 garbage")
+        #expect(send(Self.acquire, by: 1) == .granted)
+    }
+
+    @Test("Without TIME, readers get the server's error", arguments: [acquire, .release()])
+    func readerWithoutTime(verb: Verb) {
+        server.command("ACL", "SETUSER", "default", "-time")
+        guard case .failed(let error) = send(verb, by: 1, .shared) else { Issue.record("no error"); return }
+        #expect(!error.text.contains("nil") && !error.text.contains("attempt to"))
+    }
+
+    @Test("The data-loss marker is replaced only if it has the expected value")
+    func marker() {
+        func replace(_ arguments: String...) -> BlockingClient.Answer? {
+            server.command(["EVAL", Script.replaceMarker.source, "1", "m"] + arguments)
+        }
+        let replies = [replace("a"), replace("b"), replace("b", "x"), replace("c", "a")]
+        #expect(replies == [1, 0, 0, 1].map { .integer($0) })
+        #expect(server.command("GET", "m") == .string("c"))
+    }
+
+    @Test(
+        "A batch treats each lock by its own state, even without MGET", arguments: [false, true],
+        [Verb.release(), .extend(milliseconds: 600_000)])
+    func batch(isMGETDenied: Bool, verb: Verb) throws {
+        if isMGETDenied { server.command("ACL", "SETUSER", "default", "-mget") }
+        let owner = OwnerID(number: 1)
+        let values = [
+            "own": "\(owner)", "awaited": "\(owner)", "other": "x", "reserved": "\(StoredValue.reservedPrefix)0",
+        ]
+        for (key, value) in values { server.command("SET", key, value, "PX", "60000") }
+        server.command("ZADD", "awaited{awaited}:redlock-queue", "0", "0")
+        var (batch, formatter) = (BatchScript(), CommandFormatter())
+        for key in ["own", "awaited", "other", "reserved", "missing"] {
+            let command = Command(.verb(verb), key: Array(key.utf8), ownerID: owner)
+            batch.append(command, form: try #require(BatchScript.Form(command)))
+        }
+        let results: [Int64] = verb == .release() ? [1, 2, 0, 0, 0] : [1, 1, -1, 0, 0]
+        #expect(
+            try BlockingClient(port: server.port).send(formatted: formatter.format(batch))
+                == .array(results.map { .integer($0) }))
+    }
+
+    @Test("A release that also leaves a queue is not batched")
+    func releaseWithEntry() {
+        #expect(
+            BatchScript.Form(Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1), entry: Self.entry))
+                == nil)
+    }
+}
