@@ -83,6 +83,8 @@ struct HeldLease: Sendable {
     /// Whether the last renewal has failed.
     private(set) var isFailing = false
     private(set) var rounds: UInt32 = 0
+    /// The time at which the first of the failed renewals was due. Meaningful only while ``isFailing``.
+    private var missedRenewal = Instant.distantFuture
 
     /// Creates a placeholder for a lock that has no lease yet.
     init() {}
@@ -181,8 +183,8 @@ struct HeldLease: Sendable {
         keysExpireAt = max(keysExpireAt, renewal.start + renewal.ttl)
         isFailing = false
         clockGain = nil
-        // The next renewal is due one interval after this renewal started. A renewal with an unusually short TTL can
-        // make the next one due earlier.
+        // The next renewal is due one interval after this one started, or should have started. A renewal with an
+        // unusually short TTL can make the next one due earlier.
         nextRenewal = regularRenewal(after: min(scheduledStart, keysExpireAt - ttl))
     }
 
@@ -191,12 +193,12 @@ struct HeldLease: Sendable {
     /// Retries have jitter. If the schedule continued from a retry, leases that were renewed in one batch would each
     /// need a call of their own from then on.
     private func regularStart(before retry: Instant) -> Instant {
-        let sinceSuccess = max(retry - (keysExpireAt - ttl), .zero)
-        return retry - Nanoseconds(sinceSuccess.count % Rules.renewalInterval(ttl: ttl).count)
+        let delay = max(retry - missedRenewal, .zero)
+        return retry - Nanoseconds(delay.count % Rules.renewalInterval(ttl: ttl).count)
     }
 
     mutating func planRetry(at context: inout Context) {
-        isFailing = true
+        if !exchange(&isFailing, with: true) { missedRenewal = nextRenewal }
         guard autoRenew else { return }
         nextRenewal = context.now + retryDelay + Nanoseconds(upTo: retryDelay, random: context.random())
     }

@@ -403,16 +403,18 @@ extension ExtensionTests {
 
     @Test(
         "Retries do not shift the regular renewals, so leases that shared a batch stay together",
-        arguments: [(failingUntil: 6, next: 10), (12, 15)] as [(Int64, Int64)])
-    func scheduleAfterRetries(failingUntil: Int64, next: Int64) {
+        arguments: [[6], [12], [6, 11]] as [[Int64]])
+    func scheduleAfterRetries(endsOfOutages: [Int64]) {
         play(nodes: 1) { script in
             let start = script.now
             _ = script.hold(ttl: .seconds(30), autoRenew: true)
-            repeat {
-                script.advance(to: script.engine.sessions.deadline)
-                script.reply(0, script.now < start + .seconds(failingUntil) ? .error("NOREPLICAS") : .granted)
-            } while script.now < start + .seconds(failingUntil)
-            #expect(script.engine.sessions.deadline == start + .seconds(next))
+            for end in endsOfOutages {
+                repeat {
+                    script.advance(to: script.engine.sessions.deadline)
+                    script.reply(0, script.now < start + .seconds(end) ? .error("NOREPLICAS") : .granted)
+                } while script.now < start + .seconds(end)
+                #expect(script.engine.sessions.deadline == start + .seconds((end / 5 + 1) * 5))
+            }
         }
     }
 
