@@ -21,12 +21,14 @@ package protocol TimeSource: Sendable {
 
     /// Cancels a task from the event loop. Cancellation runs the user's handlers, which may block.
     func cancel(_ task: Task<some Sendable, some Error>)
-    /// Calls `step`, whose parts belong to one instant.
+    /// Calls `step`, which starts a task and prepares its cancellation. A clock that the new task can advance must wait
+    /// for the end of `step`. Otherwise that task could see its lease expire without being cancelled.
     func atOneInstant<Value>(_ step: () -> Value) -> Value
-    /// Calls `suspend`, which registers the current task as waiting for the client. The client must call the closure
-    /// that `suspend` receives, if any, just before it resumes the task.
+    /// Calls `suspend`, which hands the current task to the client to be resumed later. The task counts as idle from
+    /// the end of `suspend` until the client calls `willResume`. A source that does not track the task passes nil.
     func suspendTask(_ suspend: (_ willResume: (@Sendable () -> Void)?) -> Void)
-    /// Runs one part of a scheduled job in the current task.
+    /// Runs one part of a scheduled job in the current task. A clock that jumps ahead must wait for these parts, or the
+    /// schedule would skip runs.
     func run(_ part: JobPart, isolation: isolated (any Actor)?, _ operation: () async throws -> Void) async throws
 }
 

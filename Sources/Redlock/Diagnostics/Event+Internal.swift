@@ -22,6 +22,11 @@ extension Redlock.Event.Kind {
     /// More than 16,384 releases were waiting for a node to reconnect, so the client dropped the oldest
     /// release. That lock's key stays on the node until its TTL expires.
     package static let releaseDropped = Self(rawValue: "releaseDropped")
+}
+
+// MARK: - Rare warnings that are published without a constant
+
+extension Redlock.Event.Kind {
     /// This process makes requests faster than the nodes can answer: a request was refused, or a lease was
     /// lost, while its command was waiting to be sent. Not reported again until the backlog has cleared.
     package static let overloaded = Self(rawValue: "overloaded")
@@ -88,8 +93,7 @@ extension Redlock.Event {
         var event = self
         event.severity = severity
         switch kind {
-        case .queued, .attempt, .fencingTokenRaised, .retry, .renewed, .repaired, .releaseDropped,
-            .overloaded, .noProgress:
+        case .queued, .attempt, .fencingTokenRaised, .retry, .renewed, .repaired, .releaseDropped:
             return nil
         case .dropped, .minimumHoldLost: event.kind = .releaseFailed
         case .runDelayed: event.kind = .stillWaiting

@@ -32,8 +32,8 @@ extension Redlock {
             public static let lost = Kind(rawValue: "lost")
             /// The lease was released, after ``Event/held``.
             public static let released = Kind(rawValue: "released")
-            /// The lease has ended, but the nodes may not know: no quorum confirmed its release or its minimum hold, or
-            /// it was deallocated without a release. The lock may stay held until its TTL expires.
+            /// No quorum confirmed the end of a lease, or the lease was deallocated without a release. The lock may
+            /// stay held until its TTL expires. With a minimum hold, it may instead become free too early.
             public static let releaseFailed = Kind(rawValue: "releaseFailed")
             /// Requests, renewals or releases succeed again, and none has failed for 5 s. ``Event/reason`` names the
             /// operation, and counts its failures.

@@ -2,10 +2,10 @@ internal import RedlockCore
 
 /// Keeps a log short during an outage.
 ///
-/// An outage fails every request, renewal and release, and a line for each would bury the cause. The rule: *the first
-/// failure of an operation begins an incident and keeps its severity; its repetitions become `debug`. The incident is
-/// over once the same operation has succeeded, and has not failed for a quiet period.* No event is dropped, so metrics
-/// still see every failure.
+/// An outage fails every request, renewal and release, and a line for each would bury the cause. The rule: *a failed
+/// operation begins an incident, in which only the first failure with each cause keeps its severity; the others become
+/// `debug`. The incident is over once the same operation has succeeded, and has not failed for a quiet period.* No
+/// event is dropped, so metrics still see every failure.
 ///
 /// Each operation has an incident of its own, because a server that is out of memory still renews locks.
 struct Incidents {
@@ -13,9 +13,22 @@ struct Incidents {
     static let quietPeriod = Nanoseconds.seconds(5)
     /// The time after which a failure is reported again while its incident lasts.
     static let reminderInterval = Nanoseconds.seconds(300)
+    /// The maximum number of causes that one incident reports, because a server may invent any number of errors.
+    static let causesPerIncident = 16
 
     fileprivate enum Operation: String {
         case requests, renewals, releases
+    }
+
+    /// The error's code, and the first word of each node's error reply, such as `OOM`.
+    private struct Cause: Hashable {
+        let code: RedlockError.Code?
+        let replies: Set<Substring>
+
+        init(_ event: Redlock.Event) {
+            code = event.code
+            replies = Set(event.votes.filter { $0.kind == .errorReply }.compactMap { $0.detail?.prefix { $0 != " " } })
+        }
     }
 
     private struct Incident {
@@ -23,18 +36,20 @@ struct Incidents {
         var lastFailure = Instant.distantPast
         /// Whether the operation has succeeded since its last failure.
         var hasSucceeded = false
-        var reportedAt: [RedlockError.Code?: Instant] = [:]
+        var reportedAt: [Cause: Instant] = [:]
 
         func isOver(at now: Instant) -> Bool { hasSucceeded && lastFailure + quietPeriod <= now }
 
         /// Counts a failure, and returns whether to report it.
-        mutating func recordFailure(_ code: RedlockError.Code?, at now: Instant) -> Bool {
-            if isOver(at: now) { self = Incident() }
+        mutating func recordFailure(_ cause: Cause, at now: Instant) -> Bool {
+            // An idle client had no event with which to report the end. Keep the count for the next end.
+            if isOver(at: now) { reportedAt = [:] }
             failures += 1
             lastFailure = now
             hasSucceeded = false
-            guard reportedAt[code, default: .distantPast] + reminderInterval <= now else { return false }
-            reportedAt[code] = now
+            reportedAt = reportedAt.filter { now < $0.value + reminderInterval }
+            guard reportedAt[cause] == nil, reportedAt.count < causesPerIncident else { return false }
+            reportedAt[cause] = now
             return true
         }
     }
@@ -46,7 +61,7 @@ struct Incidents {
     mutating func record(_ event: inout Redlock.Event, at now: Instant) -> Redlock.Event? {
         guard let operation = event.operation else { return nil }
         guard event.severity < .warning else {
-            if !open[operation, default: Incident()].recordFailure(event.code, at: now) { event.severity = .debug }
+            if !open[operation, default: Incident()].recordFailure(Cause(event), at: now) { event.severity = .debug }
             return nil
         }
         open[operation]?.hasSucceeded = true
@@ -63,8 +78,9 @@ extension Redlock.Event {
     fileprivate var operation: Incidents.Operation? {
         switch kind {
         case .acquired: .requests
+        case .refused where severity == .error: .requests
         // It is a success if the nodes have answered that the lock is held.
-        case .refused, .retry: severity == .error || code == .heldByAnother && attempt != nil ? .requests : nil
+        case .refused, .retry: code == .heldByAnother && attempt != nil ? .requests : nil
         case .renewed, .renewalFailed: .renewals
         case .released, .releaseFailed: .releases
         default: nil

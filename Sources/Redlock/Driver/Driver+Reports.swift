@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-// Converts the engine's reports to public events.
+// Converts the engine's reports to events.
 
 extension Driver {
     func observe(_ event: Redlock.Event) { observers.tell(event) }

@@ -67,7 +67,6 @@ final class Driver: @unchecked Sendable {
 
     let clock: MonotonicClock
     var time: any TimeSource { loop.time }
-    private let lateWrite: Nanoseconds
     let loop: EventLoop
     let observers: Observers
     /// The number of calls of `lead` that have not returned.
@@ -132,7 +131,6 @@ final class Driver: @unchecked Sendable {
         self.transport = transport
         self.nodes = nodes
         inbox = Locked(Inbox(nodes: nodes.count, gatheringTime: loop.time.timing.gatheringTime))
-        lateWrite = loop.time.timing.lateWrite
         self.loop = loop
         clock = MonotonicClock(loop.time)
         self.observers = observers
@@ -324,7 +322,7 @@ extension Driver {
     private func endIteration() {
         guard !isClosed else { return }
         transport.flush()
-        if let start = unwrittenSince.take(), clock.now() - start >= lateWrite {
+        if let start = unwrittenSince.take(), clock.now() - start >= time.timing.lateWrite {
             engine.recordLateWrite(batchesSince: start, at: clock.now())
         }
         // Check whether all votes have finished by polling the dispatch group. `notify` would start Dispatch's thread

@@ -55,9 +55,7 @@ final class WarningLog: Sendable {
 
     /// Writes the event if it is a warning or an error. Never blocks.
     func write(_ event: Redlock.Event) {
-        guard event.severity >= .warning else { return }
-        // The text of an unpublished warning, such as an internal error, is still of use to a reader.
-        let event = event.published ?? event
+        guard event.severity >= .warning, let event = event.published else { return }
         let (isFirst, isAdmitted) = quotas.withLock { ($0.isEmpty, $0[event.kind, default: Quota()].admit(event)) }
         if isAdmitted { add(event) }
         if isFirst { startPeriod() }

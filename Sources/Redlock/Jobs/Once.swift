@@ -71,7 +71,8 @@ extension Redlock {
         return try await once(request, waitingUpTo: wait, isolation: isolation, body)
     }
 
-    /// Performs a run of a schedule, for a job that something else starts. Otherwise the same as
+    /// Performs a run of a schedule, for a job that something else starts. The nodes keep its record until the next
+    /// run is due. Otherwise the same as
     /// ``once(_:run:ttl:waitingUpTo:rememberedFor:rerun:policy:isolation:_:)``.
     @discardableResult
     public func once<Value>(

@@ -34,7 +34,7 @@ extension Redlock {
     {
         let context = BodyContext(adding: lease)
         return await withoutActuallyEscaping(body) { body in
-            // Start the task and watch the lease in one step, so that the body never runs past an unnoticed loss.
+            // `onLoss` also reports a loss that happened earlier, so the body is cancelled whenever the loss occurs.
             let work = driver.time.atOneInstant {
                 // The new task runs on the caller's actor, because the closure captures `isolation`.
                 let work = Task { try await context.run(body, isolation: isolation) }

@@ -88,6 +88,15 @@ struct LogTests {
         #expect(await log().map(\.kind) == [.refused, .refused])
     }
 
+    @Test("Each new kind of error is reported, up to a limit")
+    func causes() async throws {
+        for number in 0..<40 {
+            nodes[0].refuse(with: "ERROR\(number / 2) \(number)")
+            await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("r") }
+        }
+        #expect(await log().map(\.votes.first?.detail) == (0..<16).map { "ERROR\($0) \($0 * 2)" })
+    }
+
     @Test("A job that a shutdown interrupts says so")
     func interrupted() async throws {
         try? await redlock.once("job", run: "1", waitingUpTo: .zero) { _ in
