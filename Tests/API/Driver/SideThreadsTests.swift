@@ -90,4 +90,16 @@ struct SideThreadsTests {
         runThread()
         #expect(done.withLock { $0 } == [1, 2])
     }
+
+    @Test("a refused thread is not counted, so a later job gets a thread")
+    func afterRefusal() {
+        let refusals = Locked(SideThreads.maximumThreads)
+        let threads = SideThreads { work throws(ThreadError) in
+            refusals.withLock { $0 -= 1 }
+            guard refusals.withLock({ $0 }) < 0 else { throw ThreadError(number: EAGAIN) }
+            started.withLock { $0.append(work) }
+        }
+        for _ in 0..<SideThreads.maximumThreads + 2 { threads.run {} }
+        #expect(started.withLock { $0.count } == 1)
+    }
 }

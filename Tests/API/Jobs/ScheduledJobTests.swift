@@ -203,4 +203,16 @@ struct ScheduledJobTests {
             #expect(tokens.count == 3 && tokens[0] < tokens[1] && tokens[1] < tokens[2])
         }
     }
+
+    @Test("an instance that gets the lock late does the latest run, and reports the one that it missed")
+    func superseded() async throws {
+        let instance = try start()
+        #expect(await after(seconds: 61) == ["Succeeded 31"])
+        nodes.holdAsAnotherClient("job", for: .seconds(630))
+        await clock.advance(by: .seconds(640))
+        let skipped = events.withLock { $0.first { $0.kind == .runSkipped } }
+        #expect(skipped?.resource == "job" && skipped?.reason != nil)
+        #expect(await after(seconds: 0) == ["Skipped 36", "Succeeded 41"])
+        await instance.stop()
+    }
 }

@@ -181,6 +181,25 @@ extension LookupTests {
         #expect(sentinels.prefix(2).map(\.connections.count) == reached.map { $0 == 2 ? 1 : Self.repetitions })
     }
 
+    @Test("The watch asks the Sentinels again and again, until it is closed")
+    func polling() async throws {
+        let sentinels = [try sentinel(reaching: 2)]
+        try await withClient { known, loop in
+            let lookups = try (1...100).map { _ in try sentinelLookup(at: sentinels, known: known) }
+            var count = 0
+            try await loop.evaluate {
+                known.sentinelWatch.keepAsking {
+                    count += 1
+                    return lookups[count]
+                }
+            }
+            try await eventually("they confirm the primary") {
+                try await loop.evaluate { known.sentinelWatch.confirms(.tcp(host: "a", port: 1)) && count >= 3 }
+            }
+            #expect(try await loop.evaluate { known.replicas } == 1)
+        }
+    }
+
     @Test("Of two listed Sentinels, the one that reaches its peers decides", arguments: [[1, 2], [2, 1]])
     func twoSentinels(reached: [Int]) async throws {
         let sentinels = try reached.map(sentinel(reaching:))

@@ -94,4 +94,25 @@ struct EventLoopTests {
         let (one, other) = try socketPair()
         return [one, other]
     }
+
+    @Test("Blocking work that hangs is not started again, and its result goes to the latest caller")
+    func blockingWork() async throws {
+        let mayEnd = Monitor(false)
+        let answers = Locked<[String]>([])
+        try await EventLoop.withLoop { loop in
+            let work = BlockingWork<Int>(loop: loop)
+            try await loop.evaluate {
+                for number in 1...2 {
+                    work.run(
+                        { number == 1 ? mayEnd.wait { $0 ? 1 : nil } ?? 0 : 2 }, or: { _ in 0 },
+                        answer: { result in answers.withLock { $0.append("caller \(number), work \(result)") } })
+                }
+            }
+            // No event shows that a second thread was not started.
+            try await Task.sleep(for: .milliseconds(100))
+            mayEnd.update { $0 = true }
+            try await eventually("it is answered") { answers.withLock { !$0.isEmpty } }
+        }
+        #expect(answers.withLock { $0 } == ["caller 2, work 1"])
+    }
 }
