@@ -162,4 +162,12 @@ struct ObserverTests {
         let expected = ["refused heldByAnother", "renewalFailed notExtended", "refused unavailable", "lost lost"]
         #expect(Set(events.withLock { $0 }).isSuperset(of: expected))
     }
+
+    @Test("a stream that is taken after the shutdown ends", .timeLimit(.minutes(1)))
+    func afterShutdown() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(1))
+        try await redlock.withLock("r", waitingUpTo: .zero) { _ in }
+        await redlock.shutdown()
+        #expect(await redlock.events().first { _ in true } == nil)
+    }
 }

@@ -39,4 +39,9 @@ struct ScheduleTests {
         #expect(times == DueTimes(last: last * day, next: next * day))
         #expect(throws: RedlockError.self) { try CronSchedule("0 \(days) * * *") }
     }
+
+    @Test("L is only a day of the month", arguments: ["L 3 * * *", "0 3 * L *"])
+    func last(expression: String) {
+        #expect(throws: RedlockError.self) { try Schedule.cron(expression, timeZone: "UTC") }
+    }
 }

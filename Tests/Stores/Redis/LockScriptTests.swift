@@ -97,6 +97,15 @@ struct LockScriptTests {
         #expect(number("EXISTS", Self.queue) == 0)
     }
 
+    @Test("A new waiter removes an expired entry behind a live one, so that dead waiters cannot fill the queue")
+    func deadWaiter() {
+        send(Self.acquire, by: 1)
+        let expiry = WallClock.microseconds / 1_000 + 60_000
+        server.command("ZADD", Self.queue, "0", "00 \(expiry) 120000 0 r", "0", "000 1 120000 0 r")
+        send(Self.acquire, by: 2, entry: Self.entry)
+        #expect(number("ZCARD", Self.queue) == 2)
+    }
+
     @Test("Malformed entries of a queue block nobody")
     func malformedEntry() {
         server.command("ZADD", Self.queue, "0", "0 garbage")
