@@ -15,8 +15,8 @@ extension Redlock.Event {
     /// The level at which to log the event. While the nodes are healthy, acquiring a lock or waiting to become the
     /// leader causes only ``Severity/debug`` events.
     ///
-    /// During an outage, only the first refused request, failed renewal and failed release is a warning or an error, and
-    /// then one every five minutes. The others are `debug`, and ``Kind/recovered`` counts them.
+    /// During an outage, a refused request, a failed renewal or a failed release is a warning or an error only once in
+    /// five minutes for each cause. The others are `debug`, and ``Kind/recovered`` counts them.
     public internal(set) var severity: Severity {
         get { assignedSeverity ?? severityOfKind }
         set { assignedSeverity = newValue }

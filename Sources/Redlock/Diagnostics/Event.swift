@@ -85,8 +85,8 @@ extension Redlock {
         public var votes: [NodeVote] = []
         /// The time since the request, in ``Kind/acquired`` and ``Kind/refused``.
         public var waited: Duration?
-        /// The time since the lock was granted, in ``Kind/released``, ``Kind/lost`` and a failed release. For a release,
-        /// the time ends when a quorum has confirmed the release.
+        /// The time since the lock was granted, in ``Kind/released``, ``Kind/lost`` and a failed release. For a
+        /// release, the time ends when a quorum has confirmed the release.
         public var held: Duration?
         /// A human-readable reason. The wording may change, so programs should use ``code`` and ``votes``.
         public var reason: String?

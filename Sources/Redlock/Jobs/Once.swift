@@ -31,7 +31,7 @@ extension Redlock {
     ///     Allow enough time for that process to finish its work, because the call throws `heldByAnother` after this
     ///     time.
     ///   - retention: How long the nodes keep the run's record after its last attempt: 1 s to 366 days. By default, the
-    ///     record is kept forever, in a key of about 1 kB. The job's last success is always kept until the next success.
+    ///     record is kept forever, in a key of about 1 kB. The job's last success is always kept until the next one.
     ///   - rerun: Whether to make an attempt at once, even if the run is done or has no attempt left. Every call that
     ///     passes true runs `body`. If that fails, a run that was done stays done.
     ///   - policy: The retry policy and time limits.

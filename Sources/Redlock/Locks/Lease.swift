@@ -5,8 +5,9 @@ internal import RedlockPlatform
 extension Redlock {
     /// A lock that is held until it is released or its validity ends.
     ///
-    /// If a lease is deallocated without ``release()``, renewal stops and the event ``Redlock/Event/Kind/releaseFailed``
-    /// is reported. The lock then stays held until its TTL or its minimum hold ends, whichever is later.
+    /// If a lease is deallocated without ``release()``, renewal stops and the client reports the event
+    /// ``Redlock/Event/Kind/releaseFailed``. The lock then stays held until its TTL or its minimum hold ends, whichever
+    /// is later.
     public class Lease: @unchecked Sendable {
         /// The locked resource.
         public let resource: Resource

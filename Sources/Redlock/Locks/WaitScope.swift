@@ -69,8 +69,8 @@ final class WaitScope: Sendable {
         if isInterrupted { throw CancellationError() }
     }
 
-    /// Suspends the task like ``Suspension/wait(on:onCancel:_:)``, and calls `interrupt` if the task is cancelled or its
-    /// scope ends.
+    /// Suspends the task like ``Suspension/wait(on:onCancel:_:)``, and calls `interrupt` if the task is cancelled or
+    /// its scope ends.
     static func suspend(
         on time: any TimeSource, interrupt: @escaping @Sendable () -> Void, _ body: (Suspension) -> Void
     ) async {
