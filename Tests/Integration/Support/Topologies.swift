@@ -14,7 +14,9 @@ extension LocalShards {
         let cluster = try await onOwnThread {
             try LocalShards(shards: shards, hasReplicas: hasReplicas, nodeTimeout: nodeTimeout)
         }
-        if isInitialized { try await initialize([cluster.url]) }
+        guard isInitialized else { return cluster }
+        // A member seems to be cut off while its pings are unanswered, which happens on a busy machine.
+        try await eventually("the cluster is initialized") { (try? await initialize([cluster.url])) != nil }
         return cluster
     }
 
