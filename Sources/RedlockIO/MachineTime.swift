@@ -1,4 +1,4 @@
-/// The clocks and timers of the operating system. This time passes whatever the tasks do, so it does not track them.
+/// The clocks and timers of the operating system. Real time never waits for a task, so tasks are not tracked.
 package struct MachineTime: TimeSource {
     package init() {}
 

@@ -200,7 +200,7 @@ extension Redlock {
         package mutating func observe(_ observer: @escaping @Sendable (Event) -> Void) { observers.append(observer) }
 
         /// Creates a configuration with the settings that services change most often. All others have their defaults.
-        /// A `ttl` of nil is the default of ``ttl``.
+        /// If `ttl` is nil, the default of 30 s applies.
         public init(
             keyPrefix: String = "", ttl: Duration? = nil, quarantine: Quarantine = .automatic,
             maximumHold: Duration? = nil

@@ -9,6 +9,8 @@ internal import RedlockCore
 ///
 /// Each operation has an incident of its own, because a server that is out of memory still renews locks.
 struct Incidents {
+    /// The time without a failure after which an incident can end.
+    ///
     /// Without this delay, nodes that fail only some requests would begin and end an incident many times a second.
     static let quietPeriod = Nanoseconds.seconds(5)
     /// The time after which a failure is reported again while its incident lasts.
@@ -42,7 +44,7 @@ struct Incidents {
 
         /// Counts a failure, and returns whether to report it.
         mutating func recordFailure(_ cause: Cause, at now: Instant) -> Bool {
-            // An idle client had no event with which to report the end. Keep the count for the next end.
+            // The previous incident ended while the client was idle. The next `recovered` also counts its failures.
             if isOver(at: now) { reportedAt = [:] }
             failures += 1
             lastFailure = now
@@ -79,7 +81,7 @@ extension Redlock.Event {
         switch kind {
         case .acquired: .requests
         case .refused where severity == .error: .requests
-        // It is a success if the nodes have answered that the lock is held.
+        // Contention counts as a success, because the nodes have answered.
         case .refused, .retry: code == .heldByAnother && attempt != nil ? .requests : nil
         case .renewed, .renewalFailed: .renewals
         case .released, .releaseFailed: .releases

@@ -27,7 +27,7 @@ extension Redlock.JobRun where Held == Redlock.FencedLease {
 }
 
 extension Redlock.JobRun where Held == Redlock.Lease {
-    /// Exists only to tell the compiler what to advise.
+    /// This declaration exists only to give a helpful compiler error.
     @available(*, unavailable, message: "pass .fenced to once or runOnSchedule to get a fencing token")
     public var fencingToken: Int64 { fatalError() }
 }

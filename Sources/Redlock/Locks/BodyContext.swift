@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// The surroundings in which the body of a lock runs.
+/// The task-local values and the executor with which a lock's body runs.
 ///
 /// The body has a task of its own, so that a loss can cancel it without cancelling its caller. A new task does not hold
 /// its creator's leases, and does not inherit its executor preference, so this type carries both over.
