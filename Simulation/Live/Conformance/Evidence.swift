@@ -175,6 +175,16 @@ extension Evidence {
         return wasTried || lostAt < request.askedAt + request.ttl * 3 / 4
     }
 
+    /// Whether each node of a quorum had one key of this lock for the whole period.
+    private func isTaken(_ lock: Int, from start: Int64, to end: Int64) -> Bool {
+        keys.count { $0.lock == lock && $0.from < start && $0.until > end } >= options.quorum
+    }
+
+    /// Whether a key that existed during this request was set before `time`, and was first due to expire after it.
+    private func hasUnexpiredKey(_ request: Request, at time: Int64) -> Bool {
+        keys(of: request).contains { $0.from < time && $0.firstExpiry ?? 0 > time }
+    }
+
     /// The first reading of a lock's key without an expiry.
     var keyWithoutExpiry: Finding.Place? {
         expiries.first(where: \.isNever).map { Finding.Place(lock: $0.lock, time: $0.seenAt) }
@@ -203,24 +213,36 @@ extension Evidence {
         return request
     }
 
-    /// Whether this client's request has found the lock taken. Otherwise it was granted.
-    func isBusy(for client: Int) throws -> Bool {
-        let request = try request(of: client)
-        guard request.wasBusy || request.grantedAt != nil else {
-            throw Finding(.inconclusive, "the adapter of client \(client) answered neither `granted` nor `busy`")
+    /// Whether a key kept this request from being granted. The adapter's `busy` is no evidence of that, because many
+    /// libraries answer a timeout in the same way.
+    func isBlocked(_ request: Request) throws -> Bool {
+        guard request.grantedAt == nil else { return false }
+        try requireVisibleKeys()
+        guard isTaken(request.lock, from: request.askedAt, to: request.refusedAt ?? end) else {
+            throw Finding(
+                .inconclusive, "client \(request.client) did not get the lock, but no key was seen to keep it out")
         }
-        return request.wasBusy
+        return true
     }
 
-    /// Whether this client's request has found the lock taken, by a key that should have expired.
-    func isBlockedByOldKey(_ client: Int) throws -> Bool {
-        guard try isBusy(for: client) else { return false }
-        let request = try request(of: client)
-        guard !keys(of: request).contains(where: { $0.from < request.askedAt && $0.firstExpiry ?? 0 > request.askedAt })
-        else {
+    /// Whether this request was blocked by a key that should have expired.
+    func isBlockedByOldKey(_ request: Request) throws -> Bool {
+        guard try isBlocked(request) else { return false }
+        guard !hasUnexpiredKey(request, at: request.askedAt) else {
             throw Finding(.inconclusive, "the library sets a longer expiry than the requested TTL")
         }
         return true
+    }
+
+    /// When a third request got this lock because the key of the second had been deleted; nil without a third grant.
+    func grantAfterDeletion(ofLock lock: Int) throws -> Int64? {
+        let grants = requests.filter { $0.lock == lock && $0.grantedAt != nil }
+        guard grants.count == 3, case let time = grants[2].askedAt else { return nil }
+        try requireVisibleKeys()
+        guard hasUnexpiredKey(grants[1], at: time), !isTaken(lock, from: time, to: time) else {
+            throw Finding(.inconclusive, "lock \(lock) was granted again, but no key was seen to be deleted")
+        }
+        return grants[2].grantedAt
     }
 
     /// Call it only after a grant.

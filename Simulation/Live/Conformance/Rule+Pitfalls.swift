@@ -38,7 +38,7 @@ extension Rule {
                 return Mistake("two requests of client 1 held the lock at once", lock: 3, at: time)
             }
             let release = 4 * Format.second
-            if let lock = [1, 2].first(where: { run.grantTimes(of: $0).count == 3 }) {
+            if let lock = try [1, 2].first(where: { try run.grantAfterDeletion(ofLock: $0) != nil }) {
                 return Mistake("a late release deleted the key of another request of client 1", lock: lock, at: release)
             }
             try run.requireVisibleKeys()
@@ -46,7 +46,8 @@ extension Rule {
                 throw Finding(
                     .notApplicable, "the library granted no second request of a process before the first was released")
             }
-            _ = try run.isBusy(for: 2)
+            // A pass needs evidence too: the key of the second request must be what kept client 2 out.
+            _ = try run.isBlocked(run.request(of: 2))
             return nil
         })
 
@@ -143,7 +144,7 @@ extension Rule {
                 )
             }
             try run.grant(to: 1, lock: 3, by: 12.9)
-            guard run.grantTimes(of: 3).count < 2 else { return nil }
+            guard let waiter = run.requests.last, try run.isBlocked(waiter) else { return nil }
             return Mistake("after a restart, a release no longer freed the lock", lock: 3, at: 13 * Format.second)
         })
 
@@ -162,10 +163,11 @@ extension Rule {
         },
         judge: { run in
             try run.grant(to: 1, by: 0.9)
-            guard try run.isBlockedByOldKey(2) else {
+            let waiter = try run.request(of: 2)
+            guard try run.isBlockedByOldKey(waiter) else {
                 try run.requireRenewal(before: 4.4)
                 return nil
             }
-            return Mistake("the key that client 1 had renewed outlived its TTL", at: try run.request(of: 2).askedAt)
+            return Mistake("the key that client 1 had renewed outlived its TTL", at: waiter.askedAt)
         })
 }

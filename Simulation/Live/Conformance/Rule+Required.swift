@@ -55,8 +55,9 @@ extension Rule {
         },
         judge: { run in
             try run.grant(to: 1, by: 0.9)
-            return try run.isBusy(for: 2)
-                ? Mistake("the lock was still taken 2 s after its release", at: 3 * Format.second) : nil
+            let waiter = try run.request(of: 2)
+            return try run.isBlocked(waiter)
+                ? Mistake("the key was still there 1 s after the release", at: waiter.askedAt) : nil
         })
 
     private static let releaseOwner = Rule(
@@ -96,13 +97,13 @@ extension Rule {
                 "after its lease had expired", "while its lease looked valid", "while the lock changed hands",
             ]
             for (lock, moment) in zip(1..., moments) {
-                let successors = run.requests.filter { $0.lock == lock && $0.client > 1 }.compactMap(\.grantedAt)
-                guard successors.count == 2 else { continue }
-                return Mistake(
-                    "client 1 released \(moment), and deleted the key of client 2", lock: lock, at: successors[1])
+                guard let time = try run.grantAfterDeletion(ofLock: lock) else { continue }
+                return Mistake("client 1 released \(moment), and deleted the key of client 2", lock: lock, at: time)
             }
             try run.requireVisibleKeys()
             try run.grant(to: 2, lock: 2, by: 7.3)
+            // A pass needs evidence too: the key of client 2 must be what kept client 3 out.
+            _ = try run.isBlocked(run.request(of: 3))
             return nil
         })
 
@@ -128,10 +129,11 @@ extension Rule {
             try run.grant(to: 1, by: 1)
             try run.requireRenewal(before: 4.7)
             try run.grant(to: 2, by: 5.5)
-            return try run.isBlockedByOldKey(3)
+            let waiter = try run.request(of: 3)
+            return try run.isBlockedByOldKey(waiter)
                 ? Mistake(
                     "the key of client 2 outlived its TTL, after client 1 had renewed a lock that it had lost",
-                    at: run.request(of: 3).askedAt) : nil
+                    at: waiter.askedAt) : nil
         })
 
     /// Client 1 dies before it gets any reply. Client 3 is so far away that a gap between two of its commands shows on
@@ -162,13 +164,10 @@ extension Rule {
                     at: place.time)
             }
             try run.grant(to: 1, lock: 2, by: 0.9)
-            if try run.isBlockedByOldKey(2) {
-                return Mistake(
-                    "the key of a client that died while acquiring outlived its TTL", at: try run.request(of: 2).askedAt
-                )
-            }
             try run.requireVisibleKeys()
-            return nil
+            let waiter = try run.request(of: 2)
+            return try run.isBlockedByOldKey(waiter)
+                ? Mistake("the key of a client that died while acquiring outlived its TTL", at: waiter.askedAt) : nil
         })
 
     /// It rounds the number of nodes up to an even one, on which half differs from a majority.
@@ -375,5 +374,4 @@ extension Rule {
                 )
                 : nil
         })
-
 }

@@ -5,7 +5,8 @@ internal import RedlockSimulation
 ///
 /// Libraries differ in their timeouts and retries, so a script does not always create the intended situation. The rule:
 /// *a library fails only on evidence of the bug. If the situation did not arise, or the machine stalled, the result is
-/// inconclusive.*
+/// inconclusive.* An adapter's answer shows only what the library told its caller. Every claim about a key rests on
+/// what ``KeyWatch`` has seen on the nodes.
 package struct Rule: Sendable {
     package let name: String
     /// What the algorithm requires, as a clause. For a fault beyond the algorithm, what happens.

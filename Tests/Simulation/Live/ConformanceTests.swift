@@ -111,6 +111,12 @@ struct ConformanceTests {
         #expect(outcome.status == .exited(2), "\(outcome.text)")
     }
 
+    @Test("A timeout that the adapter reports as busy proves no key", .slowInCI("it needs Python"))
+    func busyWithoutKey() async throws {
+        let outcome = try await Simulator()("check --client '\(Self.lock) waiter-times-out' --nodes 1 release")
+        #expect(outcome.status == .exited(2), "\(outcome.text)")
+    }
+
     @Test("The help lists the rules")
     func help() async throws {
         let text = try await Simulator()("help check").text

@@ -42,6 +42,18 @@ struct RuleTests {
             }
         }
 
+        mutating func removeKeys(lock: Int, at time: Double) {
+            records += (0..<3).map {
+                LiveRecord(.key(node: $0, resource: lock - 1, ownerID: ""), at: Int64(time * 1e9))
+            }
+        }
+
+        /// The adapter answers `busy`.
+        mutating func refuse(client: Int, lock: Int, at time: Double) {
+            ask(client: client, lock: lock, at: time)
+            report(.refused, client: client, lock: lock, at: time + 0.1)
+        }
+
         mutating func overlap(from start: Double, to end: Double) {
             verdict.outcome.measurements.overlaps.append(Int64(start * 1e9)...Int64(end * 1e9))
             verdict.outcome.measurements.overlapResources.append(0)
@@ -74,6 +86,39 @@ struct RuleTests {
         run.report(.extended, client: 2, lock: 2, at: 4, until: 16)
         run.read(lock: 2, at: 4.5, expiries: [16, 16, 16])
         #expect(try run.result(of: "lease-end") == result)
+    }
+
+    @Test(
+        "A refusal fails a rule about keys only if a quorum was seen to have the key",
+        arguments: [
+            ("release", 2, 1), ("renewal-owner", 3, 1), ("atomic-expiry", 2, 1), ("after-crash", 2, 1),
+            ("after-restart", 1, 3),
+        ],
+        [(0, .inconclusive), (1, .inconclusive), (2, .failed)] as [(Int, Finding.Result)])
+    func refusal(_ rule: (name: String, waiter: Int, lock: Int), _ seen: (nodes: Int, result: Finding.Result)) throws {
+        var run = Run()
+        for lock in 1...3 { run.grant(client: 1, lock: lock, at: 0, until: 4) }
+        run.read(lock: 1, at: 0.5, expiries: [4, 4, 4])
+        run.read(lock: 1, at: 2.5, expiries: [6, 6, 6])
+        run.removeKeys(lock: 1, at: 4.7)
+        if rule.waiter == 3 { run.grant(client: 2, lock: 1, at: 5, until: 9) }
+        run.read(lock: rule.lock, at: 5, expiries: Array(repeating: 9, count: seen.nodes))
+        run.refuse(client: rule.waiter, lock: rule.lock, at: 9.8)
+        #expect(try run.result(of: rule.name) == seen.result)
+    }
+
+    @Test(
+        "A late release is blamed only for a key that was seen to disappear before its expiry",
+        arguments: ["release-owner", "unique-owner"],
+        [(30, 4.5, .failed), (4.5, 4.5, .inconclusive), (30, 20, .inconclusive)] as [(Double, Double, Finding.Result)])
+    func lateRelease(rule: String, key: (expiry: Double, removal: Double, result: Finding.Result)) throws {
+        var run = Run()
+        run.grant(client: 1, lock: 1, at: 0, until: 2)
+        run.grant(client: 2, lock: 1, at: 3, until: 30)
+        run.read(lock: 1, at: 3.1, expiries: [key.expiry, key.expiry, key.expiry])
+        run.removeKeys(lock: 1, at: key.removal)
+        run.grant(client: 3, lock: 1, at: 6, until: 30)
+        #expect(try run.result(of: rule) == key.result)
     }
 
     @Test("Two requests of one process must not hold a lock at once")

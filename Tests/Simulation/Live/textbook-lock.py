@@ -71,6 +71,8 @@ def extend(key, owner, ttl):
 
 
 def acquire(key, ttl, deadline):
+    if BUG == "waiter-times-out" and deadline > time.time():
+        return None, None
     while True:
         start, owner = time.time(), os.getpid() if BUG == "unique-owner" else os.urandom(20).hex()
         votes = on_all(set_key, key, owner, -ttl if BUG == "never-grants" else ttl)
