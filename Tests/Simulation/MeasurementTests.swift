@@ -101,13 +101,41 @@ struct MeasurementTests {
             "--nodes 1 --workload job --rate 1/2s --work 3s --duration 11s --vary wait=0s,1m --seeds 2")
         let table: [(column: String, values: [Double], tolerance: Double)] = [
             ("grants", [3, 4], 0), ("declined_requests", [3, 0], 0), ("runs_with_failed_request", [0, 0], 0),
-            ("granted_percent", [50, 66.7], 0.1), ("availability_percent", [100, 66.7], 0.1),
+            ("granted_percent", [50, 100], 0.1), ("availability_percent", [100, 100], 0.1),
             ("held_percent", [81, 99], 2), ("latency_p99_ms", [0, 3_000], 200),
         ]
         for (column, values, tolerance) in table {
             let measured = try #require(columns[column]).compactMap(Double.init)
             #expect(measured.elementsEqual(values) { abs($0 - $1) <= tolerance }, "\(column): \(measured)")
         }
+    }
+
+    /// Runs of 100 s on one node. Without a wait, a lock whose offered load is 1 grants half of the requests (Erlang B).
+    /// A client that works for 1 s and rests for 1.25 s holds the lock for 44 % of the time.
+    @Test(
+        "Each column of the table has its true value",
+        arguments: [
+            ("--rate 9/s --locks 1 --work 100ms --wait 1m", "unavailability_percent", 0...0),
+            ("--rate 9/s --locks 1 --work 100ms --wait 1m", "granted_percent", 100...100),
+            ("--rate 2/s --latency 500ms", "unavailability_percent", 0...0),
+            ("--rate 5/s --locks 1 --work 200ms", "granted_percent", 47...53),
+            ("--rate 5/s --at '50s kill node 1'", "unavailability_percent", 47...53),
+            ("--rate 5/s --at '50s kill node 1'", "longest_without_grant_s", 49...50),
+            ("--workload job --rate 1/10s --work 1s --at '45s kill node 1'", "granted_percent", 50...50),
+            ("--clients 1 --work 1s", "held_percent", 43...46),
+        ] as [(String, String, ClosedRange<Double>)])
+    func trueValue(options: String, column: String, range: ClosedRange<Double>) async throws {
+        let columns = try await Simulator().experiment("--nodes 1 --duration 100s --seeds 2 \(options)")
+        #expect(range.contains(try #require(columns[column]?.first.flatMap(Double.init))))
+    }
+
+    @Test("The workload names the rest between two jobs, unless they have a rate")
+    func rest() throws {
+        func namesRest(_ settings: String) throws -> Bool {
+            try Explanation.setup(of: run(settings).schedule).joined().contains("resting 1 s to 1.5 s between runs")
+        }
+        #expect(try namesRest("workload=job duration=1s"))
+        #expect(try !namesRest(Self.crowded))
     }
 
     @Test("Availability is reported only for request workloads, and held time only for those without a rate")

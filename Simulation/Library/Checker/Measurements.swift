@@ -18,6 +18,8 @@ package struct Measurements: Sendable {
     package var failedRequests = 0
     /// The number of requests that were refused because of another holder, or cancelled by their callers.
     package var declinedRequests = 0
+    /// The number of requests that were still waiting when the run ended, and were not overdue.
+    var pendingRequests = 0
     /// For each grant, the time from the arrival of the request to the grant.
     package var latencies: [Int64] = []
     /// The period in which each lease was valid.
@@ -55,7 +57,8 @@ package struct Measurements: Sendable {
 /// make a short outage look long.
 struct OutageTimer: Sendable {
     private(set) var longest: Int64 = 0
-    private var length: Int64 = 0
+    /// The length of the current outage.
+    private(set) var length: Int64 = 0
     /// The time without pending requests since the last failed request; nil if no request has failed in this outage.
     private var gap: Int64?
     private var isWanted = false

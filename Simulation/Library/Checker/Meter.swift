@@ -28,6 +28,7 @@ struct Meter: Monitor {
         case .end:
             findings.measurements.leases += run.leases.open.map { $0.grantedAt...run.now }
             findings.measurements.updateOutage(in: run)
+            findings.measurements.countPendingRequests(in: run)
         default: break
         }
     }
@@ -39,7 +40,7 @@ extension Measurements {
         case .asked: if run.options.load?.interval == nil { requests += 1 }
         case .granted(let caller, _, _, _, _, _):
             outage.recordGrant()
-            latencies.append(run.now - run.callers[caller].askedAt + run.callers[caller].request.delay)
+            latencies.append(run.now - run.callers[caller].arrivedAt)
         case .refused(let caller, _, _, let isFailure):
             if isFailure { failedRequests += 1 } else { declinedRequests += 1 }
             // A refusal is part of an outage unless a running client holds the lock. This includes refusals caused by
@@ -65,6 +66,14 @@ extension Measurements {
         if alive.isEmpty { failedRequests += 1 }
         updateOutage(in: run)
         outage.recordFailure()
+    }
+
+    /// A request is overdue once its wait and the time for slow replies have passed. The wait is for other holders, so
+    /// it does not apply during an outage. Otherwise a job that waits forever for dead nodes would never count.
+    fileprivate mutating func countPendingRequests(in run: RunState) {
+        let patience = run.options.patience
+        let wait = outage.length > patience ? 0 : run.options.load?.wait ?? 0
+        pendingRequests = run.callers.count { $0.phase == .waiting && run.now - $0.arrivedAt <= wait + patience }
     }
 
     fileprivate mutating func updateOutage(in run: RunState) {

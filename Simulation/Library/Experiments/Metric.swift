@@ -71,13 +71,15 @@ struct Metric: Sendable {
         }
     }
 
-    /// Only a workload with a rate has it. Otherwise clients ask less often the worse things are.
+    /// Only a workload with a rate has it. Otherwise clients ask less often the worse things are. A request that
+    /// the end of the run has cut short has neither succeeded nor failed, and is left out.
     private static func shareOfRequests(
         column: String, title: String, _ count: @escaping @Sendable (Measurements) -> Int
     ) -> Metric {
         Metric(column: column, title: title, unit: "%", limit: 100) { outcome, load in
-            guard outcome.measurements.requests > 0, load?.interval != nil else { return nil }
-            return 100 * Double(count(outcome.measurements)) / Double(outcome.measurements.requests)
+            let requests = outcome.measurements.requests - outcome.measurements.pendingRequests
+            guard requests > 0, load?.interval != nil else { return nil }
+            return 100 * Double(count(outcome.measurements)) / Double(requests)
         }
     }
 

@@ -78,6 +78,8 @@ struct ObservedCaller: Sendable {
     var isLost = false
 
     var resource: Int { request.resource }
+    /// When the request was due. A paused or busy worker asks later.
+    var arrivedAt: Int64 { askedAt - request.delay }
     var hasKeys: Bool { phase == .held || phase == .releasing }
 
     func waits(for resource: Int) -> Bool { phase == .waiting && request.resource == resource }

@@ -36,7 +36,7 @@ package enum Explanation {
         func time(_ length: Int64) -> String { length == Load.forever ? "forever" : Format.length(length) }
         let rate =
             load.interval.map { "one every \(time($0))" + (load.kind == .requests ? " on average" : "") }
-            ?? "on every client"
+            ?? "on every client, resting \(time(Load.rest.lowerBound)) to \(time(Load.rest.upperBound)) between runs"
         let work = Set([load.work.lowerBound, load.work.upperBound]).sorted().map(time).joined(separator: " to ")
         return "\(load.kind), \(rate), work \(work), wait \(time(load.wait)), "
             + "\(Format.count(options.resources, "lock")), for \(time(load.end))"

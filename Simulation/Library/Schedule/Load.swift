@@ -13,6 +13,9 @@ package struct Load: Hashable, Sendable {
     /// Longer than any run.
     static let forever = 7 * SettingValue.longestTime
     static let longestStep = 100 * Format.millisecond
+    /// Without a rate, the time from the end of a client's request to its next one. `Redlock.lead` has the same delay
+    /// between terms.
+    static let rest = Format.second..<3 * Format.second / 2
     private static let firstJob = 100 * Format.millisecond
 
     package let kind: Kind
@@ -71,10 +74,9 @@ package struct Arrivals: Sendable {
         Arrivals(repeats: repeats, planned: planned.drop { $0.at < time })
     }
 
-    /// Takes the next request, which may be overdue. Without a rate, the request follows after the same delay as
-    /// `Redlock.lead` has between terms.
+    /// Takes the next request, which may be overdue. Without a rate, it follows after ``Load/rest``.
     package mutating func next(at now: Int64, using random: inout Randomness) -> Arrival? {
         guard planned.isEmpty, repeats else { return planned.popFirst() }
-        return Arrival(at: now + Format.second + random.below(Format.second / 2), resource: 0)
+        return Arrival(at: now + Load.rest.lowerBound + random.below(Int64(Load.rest.count)), resource: 0)
     }
 }
