@@ -30,6 +30,13 @@ struct CurveTests {
         #expect(problems.map { $0.hasPrefix("Stall: no recovery at 30 s") } == [true])
     }
 
+    @Test("The chart has no empty panel, and the textbook lock has the first colour, as in the other charts")
+    func chart() throws {
+        let curves = try [[1, 9], [1]].map { try stalls(of: $0, under: Self.holder, limit: 1) }
+        let legend = CurveResult.chart(of: curves).matches(of: />Lock: ([a-z-]*)/).map(\.1)
+        #expect(legend == ["textbook", "swift-redlock"])
+    }
+
     @Test("A fleet bears the cost of its connections while the node has no outage")
     func fleetWithoutOutage() throws {
         let fleet = try #require(Curve.all.first { $0.name == "Fleet" })

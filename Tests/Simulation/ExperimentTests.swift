@@ -45,6 +45,7 @@ struct ExperimentTests {
             "--ttl 2s --at '1s kill zone 1 for 3s..4s' --vary kill.zone=1,1-2 --vary nodes=3,5 --duration 5s --seeds 1")
         #expect(columns["runs_with_lost_lock"] == ["0", "0", "1", "1"])
         let page = try #require(simulator.folder.text(of: "out/index.html"))
+        #expect(page.contains("<h1>Results by zone of the outage and number of nodes</h1>"))
         #expect(page.contains("Runs with two holders: 0 % in every row.") && !page.contains("runs_with_overlap.svg"))
         #expect(page.contains("runs_with_lost_lock.svg") && !page.contains("Runs with a lost lock:"))
     }

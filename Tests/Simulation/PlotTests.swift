@@ -20,12 +20,12 @@ struct PlotTests {
         #expect(names.count { $0 == "polyline" } == 4)
     }
 
-    @Test("form a grid of two columns in one file")
-    func grid() throws {
-        let svg = Plot.grid(of: [Self.plot, Self.plot, Self.plot], title: "three")
+    @Test("form a column in one file")
+    func column() throws {
+        let svg = Plot.column(of: [Self.plot, Self.plot, Self.plot], title: "three")
         #expect(try Self.elements(of: svg).count { $0 == "circle" } == 9)
-        #expect(svg.matches(of: /translate\((.*)\)/).map(\.1) == ["0 0", "524 0", "0 398"])
-        #expect(svg.contains(#"viewBox="0 0 1048 796""#))
+        #expect(svg.matches(of: /translate\((.*)\)/).map(\.1) == ["0 0", "0 398", "0 796"])
+        #expect(svg.contains(#"viewBox="0 0 524 1194""#))
     }
 
     @Test("name the measure, its unit and the axis")

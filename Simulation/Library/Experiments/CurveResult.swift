@@ -27,20 +27,22 @@ package struct CurveResult: Sendable {
         return ["\(curve.name), documented up to \(curve.label(limit))"] + rows
     }
 
-    /// One SVG file with a panel for each curve.
+    /// One SVG file with a panel for each curve in which something fails.
     package static func chart(of results: [CurveResult]) -> String {
-        Plot.grid(of: results.map(\.plot), title: "Failures by the size of the fault")
+        Plot.column(of: results.filter(\.hasFailures).map(\.plot), title: "Failures by the size of the fault")
     }
+
+    private var hasFailures: Bool { points.flatMap(\.samples).contains { $0.failures + $0.patientFailures > 0 } }
 
     /// Shows the worst run of each size, because that run decides the limit.
     private var plot: Plot {
-        let worst = points.flatMap { [$0.samples.map(\.failures).max(), $0.samples.map(\.patientFailures).max()] }
+        let worst = points.flatMap { [$0.samples.map(\.patientFailures).max(), $0.samples.map(\.failures).max()] }
         return Plot(
             title: "\(curve.name): failed requests and lost locks", unit: "failures in the worst run", limit: .infinity,
             horizontal: Plot.Axis(
                 title: curve.quantity, labels: curve.sizes.map(curve.label), numbers: curve.sizes,
                 unit: curve.unit == "s" ? "seconds" : ""),
-            series: Plot.Axis(title: "lock", labels: ["swift-redlock", "textbook, with timeouts of 5 s"]),
+            series: Plot.Axis(title: "lock", labels: ["textbook, with timeouts of 5 s", "swift-redlock"]),
             values: worst.map { $0.flatMap { Estimate(meanOf: [Double($0)], atMost: .infinity) } })
     }
 }

@@ -1,6 +1,11 @@
 // Builds a chart axis for a setting that an experiment varies: the title, and the setting's values as numbers.
 
 extension Experiment {
+    /// Names what the experiment varies.
+    var title: String {
+        axes.isEmpty ? "Experiment" : "Results by " + axes.map(title(of:)).joined(separator: " and ")
+    }
+
     func plotAxis(_ index: Int) -> Plot.Axis {
         let axis = axes[index]
         let scale = axis.scale

@@ -84,7 +84,7 @@ extension ExperimentResult {
             return "<tr\(style)>\(Markup.elements("td", texts: cells))<td>\(link ?? "")</td></tr>"
         }
         return Markup.page(
-            title: "Experiment",
+            title: experiment.title,
             body: """
                 <pre>\(Markup.escaped(command))</pre>
                 <pre class="help">\(Markup.escaped(experiment.setup.joined(separator: "\n")))</pre>

@@ -54,16 +54,14 @@ struct Plot {
 
     var svg: String { Self.file(title: title, width: outerWidth, height: outerHeight, content: content) }
 
-    /// One SVG file with the plots in two columns.
-    static func grid(of plots: [Plot], title: String) -> String {
+    /// One SVG file with the plots one below the other.
+    static func column(of plots: [Plot], title: String) -> String {
         let width = plots.map(\.outerWidth).reduce(0, max)
         let height = plots.map(\.outerHeight).reduce(0, max) + margin
         let panels = plots.enumerated().map { index, plot in
-            let corner = "\(Int(width) * (index % 2)) \(Int(height) * (index / 2))"
-            return "<g transform=\"translate(\(corner))\">\n\(plot.content)</g>\n"
+            "<g transform=\"translate(0 \(Int(height) * index))\">\n\(plot.content)</g>\n"
         }
-        let rows = (plots.count + 1) / 2
-        return file(title: title, width: 2 * width, height: Double(rows) * height, content: panels.joined())
+        return file(title: title, width: width, height: Double(plots.count) * height, content: panels.joined())
     }
 
     private static func file(title: String, width: Double, height: Double, content: String) -> String {
