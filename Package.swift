@@ -119,7 +119,8 @@ let simulation: [Target] = [
 ]
 
 let tests: [Target] = [
-    .target(
+    // A test target, because it imports Testing, which the static standard library lacks.
+    .testTarget(
         name: "RedlockTestSupport", dependencies: ["RedlockIO", "RedlockPlatform"], path: "Tests/Support",
         exclude: ["empty.conf"]),
     .executableTarget(
