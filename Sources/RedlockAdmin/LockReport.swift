@@ -4,24 +4,9 @@ package import RedlockCore
 
 /// The state and the holders of a lock, derived from each node's report on the key.
 package struct LockReport: Hashable, Sendable {
-    package enum State: Hashable, Sendable {
-        /// A quorum of nodes has the same value. While the node list changes, a quorum of either list is enough,
-        /// because the holder may be configured with only that list.
-        case held
-        /// No node that answered has the key.
-        case free
-        /// Nobody holds the lock, and the next client can acquire it. Some nodes still have a key from an attempt in
-        /// progress, a dead client or a lost lease.
-        case leftover
-        /// Nobody holds the lock, but too few nodes are free for a quorum until some keys expire.
-        case split
-        /// Nobody holds the lock, and the nodes reserve it for the first request in their wait queue.
-        case reserved
-        /// Too few nodes answered to determine the state.
-        case unclear
-    }
-
-    package private(set) var state: State
+    /// The state of the lock. While the node list changes, a quorum of either list is enough for `held`, because the
+    /// holder may be configured with only that list.
+    package private(set) var state: LockStatus.State
     /// The stored value of the lock's holder. If there is no holder, this is the most common value. ``nodes`` lists the
     /// nodes that have this value.
     package private(set) var value: StoredValue?

@@ -155,15 +155,7 @@ extension LockStatus {
     ) {
         let report = LockReport(keys.map { try? $0.get() }, lists: lists)
         self.resource = resource
-        state =
-            switch report.state {
-            case .held: .held
-            case .free: .free
-            case .leftover: .leftover
-            case .split: .split
-            case .reserved: .reserved
-            case .unclear: .unclear
-            }
+        state = report.state
         owner = report.value.map { Owner($0) }
         holders = report.holders.map { Owner($0) }
         holderCount = report.holderCount

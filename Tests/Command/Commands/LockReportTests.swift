@@ -33,8 +33,8 @@ struct LockReportTests {
             ("aabb-", .split), ("abc--", .split), ("abcde", .split), ("aabb", .split), ("aa--", .split),
             ("?????", .unclear), ("--???", .unclear), ("aa??-", .unclear), ("a-???", .unclear), ("aab?b", .unclear),
             ("--??", .unclear), ("?", .unclear),
-        ] as [(String, LockReport.State)])
-    func states(nodes: String, state: LockReport.State) {
+        ] as [(String, LockStatus.State)])
+    func states(nodes: String, state: LockStatus.State) {
         #expect(report(nodes).state == state)
     }
 

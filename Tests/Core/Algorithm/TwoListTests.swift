@@ -91,8 +91,8 @@ struct TwoListTests {
             ("aaaaa", .held), ("aa---", .held), ("---aa", .held), ("aabbb", .held), ("a--a-", .leftover),
             ("--a--", .leftover),
             ("ab-bc", .split), ("-----", .free), ("--???", .unclear), ("a?-b-", .unclear), ("--?--", .free),
-        ] as [(String, LockReport.State)])
-    func reports(nodes: String, state: LockReport.State) {
+        ] as [(String, LockStatus.State)])
+    func reports(nodes: String, state: LockStatus.State) {
         let keys = nodes.map { sign -> KeyReport? in
             switch sign {
             case "?": nil
