@@ -47,32 +47,32 @@ package enum Store: Hashable, Sendable, CaseIterable {
 
     /// The error message for a build without this store, with advice on how to enable it.
     var missing: String {
-        let (trait, library) =
-            switch self {
-            case .redis: ("", "libhiredis-dev")
-            case .postgreSQL: ("PostgreSQL", "libpq-dev")
-            case .mariaDB: ("MySQL", "libmariadb-dev")
-            case .etcd: ("Etcd", "libcurl4-openssl-dev")
-            }
-        return "this build has no support for \(name); "
-            + InstallAdvice.enableStore(trait: trait, debianPackage: library)
+        "this build has no support for \(name); "
+            + InstallAdvice.enableStore(trait: details.trait, debianPackage: details.debianPackage)
     }
 
-    var defaultPort: UInt16 {
-        switch self {
-        case .redis: NodeAddress.defaultPort
-        case .postgreSQL: 5_432
-        case .mariaDB: 3_306
-        case .etcd: 2_379
-        }
+    var defaultPort: UInt16 { details.defaultPort }
+
+    package var scheme: String { details.scheme }
+
+    /// How a store appears in a URL, and what a build needs to support it.
+    private struct Details {
+        let scheme: String
+        let defaultPort: UInt16
+        let trait: String
+        let debianPackage: String
     }
 
-    package var scheme: String {
+    private var details: Details {
         switch self {
-        case .redis: "redis"
-        case .postgreSQL: "postgres"
-        case .mariaDB: "mysql"
-        case .etcd: "etcd"
+        case .redis:
+            Details(scheme: "redis", defaultPort: NodeAddress.defaultPort, trait: "", debianPackage: "libhiredis-dev")
+        case .postgreSQL:
+            Details(scheme: "postgres", defaultPort: 5_432, trait: "PostgreSQL", debianPackage: "libpq-dev")
+        case .mariaDB:
+            Details(scheme: "mysql", defaultPort: 3_306, trait: "MySQL", debianPackage: "libmariadb-dev")
+        case .etcd:
+            Details(scheme: "etcd", defaultPort: 2_379, trait: "Etcd", debianPackage: "libcurl4-openssl-dev")
         }
     }
 }
