@@ -49,18 +49,10 @@ extension JSON: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral, Express
 
 extension JSON {
     /// The value on one line, with spaces after commas and colons.
-    package var text: String {
-        var text = ""
-        write(to: &text, indent: nil, separators: Separators(element: ", ", key: ": "))
-        return text
-    }
+    package var text: String { formatted(indent: nil, separators: .spaced) }
 
     /// The value on one line, without spaces.
-    package var compact: String {
-        var text = ""
-        write(to: &text, indent: nil, separators: Separators(element: ",", key: ":"))
-        return text
-    }
+    package var compact: String { formatted(indent: nil, separators: .compact) }
 
     /// The ``compact`` form with all non-ASCII characters escaped.
     package var ascii: String {
@@ -76,61 +68,48 @@ extension JSON {
     private static func escape(_ unit: UInt16) -> String { "\\u" + ("000" + String(unit, radix: 16)).suffix(4) }
 
     /// The value pretty-printed with an indent of two spaces. An array or object that fits on one line is not split.
-    package var pretty: String {
-        var text = ""
-        write(to: &text, indent: 0, separators: Separators(element: ", ", key: ": "))
-        return text + "\n"
-    }
+    package var pretty: String { formatted(indent: 0, separators: .spaced) + "\n" }
 
     private struct Separators {
+        static let spaced = Separators(element: ", ", key: ": ")
+        static let compact = Separators(element: ",", key: ":")
+
         let element: String
         let key: String
     }
 
-    private func write(to text: inout String, indent: Int?, separators: Separators) {
+    private func formatted(indent: Int?, separators: Separators) -> String {
         switch self {
-        case .null: text += "null"
-        case .bool(let value): text += value ? "true" : "false"
-        case .number(let value): text += String(value)
-        case .decimal(let value): text += String(value)
-        case .string(let value): JSON.writeString(value, to: &text)
+        case .null: "null"
+        case .bool(let value): String(value)
+        case .number(let value): String(value)
+        case .decimal(let value): String(value)
+        case .string(let value): JSON.quoted(value)
         case .array(let elements):
-            JSON.writeList(open: "[", close: "]", elements: elements, to: &text, indent: indent, separators: separators)
-            {
-                $0.write(to: &$1, indent: $2, separators: separators)
+            JSON.list(elements, open: "[", close: "]", indent: indent, separators: separators) { element, indent in
+                element.formatted(indent: indent, separators: separators)
             }
         case .object(let members):
-            JSON.writeList(open: "{", close: "}", elements: members, to: &text, indent: indent, separators: separators)
-            {
-                JSON.writeString($0.key, to: &$1)
-                $1 += separators.key
-                $0.value.write(to: &$1, indent: $2, separators: separators)
+            JSON.list(members, open: "{", close: "}", indent: indent, separators: separators) { member, indent in
+                let value = member.value.formatted(indent: indent, separators: separators)
+                return JSON.quoted(member.key) + separators.key + value
             }
         }
     }
 
-    private static func writeList<Element>(
-        open: String, close: String, elements: [Element], to text: inout String, indent: Int?,
-        separators: Separators, _ write: (Element, inout String, Int?) -> Void
-    ) {
-        var line = open
-        for (index, element) in elements.enumerated() {
-            if index > 0 { line += separators.element }
-            write(element, &line, nil)
-        }
-        line += close
-        guard let indent, line.utf8.count > 100, !elements.isEmpty else { return text += line }
-        let margin = String(repeating: " ", count: indent + 2)
-        text += open
-        for (index, element) in elements.enumerated() {
-            text += index > 0 ? ",\n" + margin : "\n" + margin
-            write(element, &text, indent + 2)
-        }
-        text += "\n" + String(repeating: " ", count: indent) + close
+    private static func list<Element>(
+        _ elements: [Element], open: String, close: String, indent: Int?, separators: Separators,
+        format: (Element, _ indent: Int?) -> String
+    ) -> String {
+        let line = open + elements.map { format($0, nil) }.joined(separator: separators.element) + close
+        guard let indent, line.utf8.count > 100 else { return line }
+        let margin = String(repeating: " ", count: indent)
+        let lines = elements.map { "\(margin)  \(format($0, indent + 2))" }.joined(separator: ",\n")
+        return "\(open)\n\(lines)\n\(margin)\(close)"
     }
 
-    private static func writeString(_ string: String, to text: inout String) {
-        text += "\""
+    private static func quoted(_ string: String) -> String {
+        var text = "\""
         for scalar in string.unicodeScalars {
             switch scalar {
             case "\"": text += "\\\""
@@ -143,6 +122,6 @@ extension JSON {
             default: text.unicodeScalars.append(scalar)
             }
         }
-        text += "\""
+        return text + "\""
     }
 }
