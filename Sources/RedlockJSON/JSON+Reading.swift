@@ -90,14 +90,10 @@ private struct JSONReader {
         _ element: (inout JSONReader) throws(JSON.ParseError) -> Void
     ) throws(JSON.ParseError) {
         try expect(open)
-        if try peek() == UInt8(ascii: close) {
-            position += 1
-            return
-        }
-        while true {
-            try element(&self)
-            if try peek() == UInt8(ascii: close) { break }
+        if try peek() != UInt8(ascii: close) { try element(&self) }
+        while try peek() != UInt8(ascii: close) {
             try expect(",")
+            try element(&self)
         }
         position += 1
     }
