@@ -124,9 +124,7 @@ private struct JSONReader {
         position += 1
         var content: [UInt8] = []
         while true {
-            guard position < bytes.count else { throw error("unterminated string") }
-            let byte = bytes[position]
-            position += 1
+            let byte = try readStringByte()
             switch byte {
             case UInt8(ascii: "\""):
                 guard let text = String(validating: content, as: UTF8.self) else { throw error("invalid UTF-8") }
@@ -138,10 +136,14 @@ private struct JSONReader {
         }
     }
 
-    private mutating func readEscape(into content: inout [UInt8]) throws(JSON.ParseError) {
+    private mutating func readStringByte() throws(JSON.ParseError) -> UInt8 {
         guard position < bytes.count else { throw error("unterminated string") }
-        let byte = bytes[position]
         position += 1
+        return bytes[position - 1]
+    }
+
+    private mutating func readEscape(into content: inout [UInt8]) throws(JSON.ParseError) {
+        let byte = try readStringByte()
         switch byte {
         case UInt8(ascii: "n"): content.append(0x0a)
         case UInt8(ascii: "t"): content.append(0x09)
