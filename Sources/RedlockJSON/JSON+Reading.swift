@@ -105,12 +105,10 @@ private struct JSONReader {
     }
 
     private mutating func readNumber() throws(JSON.ParseError) -> JSON {
-        let start = position
-        while position < bytes.count, bytes[position] == UInt8(ascii: "-") || (0x30...0x39).contains(bytes[position]) {
-            position += 1
-        }
-        let text = String(decoding: bytes[start..<position], as: UTF8.self)
-        if position < bytes.count, [UInt8(ascii: "."), UInt8(ascii: "e"), UInt8(ascii: "E")].contains(bytes[position]) {
+        let digits = bytes[position...].prefix { "-0123456789".utf8.contains($0) }
+        position += digits.count
+        let text = String(decoding: digits, as: UTF8.self)
+        if position < bytes.count, ".eE".utf8.contains(bytes[position]) {
             throw error("numbers must be integers, without a fraction or exponent")
         }
         guard let number = Int64(text) else {
