@@ -25,6 +25,8 @@ struct LeaseState: Sendable {
 
         var loss: RedlockError? { storedWatchers?.loss }
 
+        func isValid(at now: Instant) -> Bool { now < validUntil && loss == nil && !releaseBegun && !needsCheck }
+
         fileprivate mutating func watchers() -> Watchers {
             if let storedWatchers { return storedWatchers }
             let watchers = Watchers()

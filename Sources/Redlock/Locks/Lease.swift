@@ -76,10 +76,7 @@ extension Redlock.Lease {
     /// The remaining validity; zero whenever ``isValid`` is false.
     public var remaining: Duration {
         let now = driver.clock.now()
-        return Duration(
-            state.withLock {
-                $0.releaseBegun || $0.needsCheck || $0.loss != nil ? .zero : max($0.validUntil - now, .zero)
-            })
+        return Duration(state.withLock { $0.isValid(at: now) ? $0.validUntil - now : .zero })
     }
 
     /// Whether the lease is valid now: it has not expired or been released, and its holder has not been told to stop
@@ -94,7 +91,7 @@ extension Redlock.Lease {
     /// token if it can.
     public var isValid: Bool {
         let now = driver.clock.now()
-        return state.withLock { now < $0.validUntil && $0.loss == nil && !$0.releaseBegun && !$0.needsCheck }
+        return state.withLock { $0.isValid(at: now) }
     }
 
     /// The reason why the holder must stop: an error with the code `lost`, `shutDown` or `timeLimitExceeded`; nil if
