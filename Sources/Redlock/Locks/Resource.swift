@@ -116,8 +116,6 @@ extension Redlock.Configuration {
             throw RedlockError(
                 .invalidArgument, "'\(Resource(bytes: names[twice]))' is listed twice; remove the duplicate")
         }
-        var keys: [[UInt8]] = []
-        for name in names { keys.append(try key(of: Resource(bytes: name))) }
-        return NameList.joined(keys)
+        return NameList.joined(try resources.all.map(key(of:)))
     }
 }
