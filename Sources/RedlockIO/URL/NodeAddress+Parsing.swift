@@ -204,8 +204,8 @@ extension NodeAddress {
 
     /// Splits the text at the last `@` byte. A search by `Character` would miss an `@` that is followed by a combining
     /// mark. The password would then be parsed as part of the host, which is printed in messages.
-    static func splitAtLastAt(_ text: Substring) -> (before: Substring?, after: Substring) {
-        guard let index = text.utf8.lastIndex(of: UInt8(ascii: "@")) else { return (nil, text) }
+    static func splitAtLastAt(_ text: Substring) -> (before: Substring, after: Substring) {
+        guard let index = text.utf8.lastIndex(of: UInt8(ascii: "@")) else { return ("", text) }
         return (text[..<index], text[text.utf8.index(after: index)...])
     }
 

@@ -39,7 +39,7 @@ struct URLParts {
             throw NodeAddress.error("unexpected @ or # after the host (\(NodeAddress.escapingAdvice))")
         }
         self.scheme = scheme
-        (user, password) = (credentials ?? "").cut(at: ":")
+        (user, password) = credentials.cut(at: ":")
         (location, query) = address.cut(at: "?")
         // A `=` or `;` in the host or path suggests a misplaced option. Reject the URL, because that option may ask for
         // TLS or contain a password.
@@ -51,7 +51,7 @@ struct URLParts {
 
     /// Whether the last @ seems to belong to the value of an option: `redis://host?password=p@ssword`.
     private static func hasAtSignInOptions(_ text: Substring) -> Bool {
-        let beforeAt = NodeAddress.splitAtLastAt(text).before ?? ""
+        let beforeAt = NodeAddress.splitAtLastAt(text).before
         return beforeAt.utf8.drop { $0 != UInt8(ascii: "?") }.contains(UInt8(ascii: "="))
     }
 }
