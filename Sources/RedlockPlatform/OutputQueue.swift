@@ -61,15 +61,19 @@ package final class OutputQueue: Sendable {
         state.dropped = 0
     }
 
+    /// Blocks until there is text, and takes all of it for writing. Never returns nil, because it has no timeout.
+    private func takeWaiting() -> [UInt8]? {
+        state.wait { state in
+            guard !state.waiting.isEmpty else { return nil }
+            defer { state.waiting = [] }
+            state.beingWritten = state.waiting.count
+            return state.waiting
+        }
+    }
+
     private func writeForever() {
-        while true {
-            let bytes = state.wait { state in
-                guard !state.waiting.isEmpty else { return nil as [UInt8]? }
-                defer { state.waiting = [] }
-                state.beingWritten = state.waiting.count
-                return state.waiting
-            }
-            let latest = problem == .unread ? nil : writeBlocking(bytes ?? [], to: descriptor)
+        while let bytes = takeWaiting() {
+            let latest = problem == .unread ? nil : writeBlocking(bytes, to: descriptor)
             state.update { state in
                 state.beingWritten = 0
                 state.problem = state.problem ?? latest
