@@ -25,10 +25,11 @@ package struct Variables {
     package init(
         file path: String? = nil, known: Set<String>, environment: @escaping (String) -> [UInt8]? = Self.ofProcess
     ) throws(SettingError) {
-        let path = path ?? environment(Self.fileVariable).map { String(decoding: $0, as: UTF8.self) }
+        let givenPath = path ?? environment(Self.fileVariable).map { String(decoding: $0, as: UTF8.self) }
+        let path = givenPath ?? Self.usualFile
         self.environment = environment
-        fileName = (path ?? Self.usualFile).withoutCredentials
-        try readFile(path ?? Self.usualFile, isNeeded: path != nil)
+        fileName = path.withoutCredentials
+        try readFile(path, isNeeded: givenPath != nil)
         if let unknown = file.keys.sorted().first(where: { !known.contains($0) }) {
             throw SettingError(
                 "\(unknown) in \(fileName) is not a known setting; expected \(known.sorted().alternatives)")
@@ -70,7 +71,7 @@ package struct Variables {
         }
         var value = parts[1]
         while let last = value.last, last <= 0x20 { value.removeLast() }
-        if value.count > 1, value.first == value.last, "\"'".utf8.contains(value.last ?? 0) {
+        if value.count > 1, let quote = value.first, value.last == quote, "\"'".utf8.contains(quote) {
             value = value.dropFirst().dropLast()
         }
         file[String(decoding: parts[0], as: UTF8.self)] = Array(value)
