@@ -18,7 +18,12 @@ extension [UInt8] {
     private func escaped(besides special: String) -> String {
         map { byte in
             let isPlain = (0x20..<0x7f).contains(byte) && !special.utf8.contains(byte)
-            return isPlain ? String(Unicode.Scalar(byte)) : (byte < 0x10 ? #"\x0"# : #"\x"#) + String(byte, radix: 16)
+            return isPlain ? String(Unicode.Scalar(byte)) : #"\x"# + byte.hexDigits
         }.joined()
     }
+}
+
+extension UInt8 {
+    /// The byte as two lower-case hexadecimal digits.
+    package var hexDigits: String { (self < 0x10 ? "0" : "") + String(self, radix: 16) }
 }

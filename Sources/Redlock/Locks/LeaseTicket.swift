@@ -69,9 +69,7 @@ extension Redlock.LeaseTicket: LosslessStringConvertible {
         resource = Resource(bytes: name)
     }
 
-    private static func digits(_ bytes: [UInt8]) -> String {
-        bytes.map { ($0 < 0x10 ? "0" : "") + String($0, radix: 16) }.joined()
-    }
+    private static func digits(_ bytes: [UInt8]) -> String { bytes.map(\.hexDigits).joined() }
 
     private static func bytes(_ digits: Substring) -> [UInt8]? {
         let digits = Array(digits.utf8)
