@@ -316,7 +316,7 @@ extension Engine {
             spare: policy.quorum.spare(among: voting),
             leases: sessions.table.heldCount,
             waiting: sessions.table.used.count { sessions.table[$0].machine.isUndecided },
-            owedReleases: nodes.all.reduce(0) { $0 + nodes.owedReleases(of: $1) }, commands: nodes.commands)
+            commands: nodes.commands)
     }
 
     /// Names the components whose deadlines have passed, such as `a lock` or `node 2`. The names are used to report an

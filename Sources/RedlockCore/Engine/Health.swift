@@ -9,8 +9,6 @@ package struct Health: Hashable, Sendable {
     package var leases: Int
     /// The number of requests that have been neither granted nor refused yet.
     package var waiting: Int
-    /// The number of releases that are waiting to be resent.
-    package var owedReleases: Int
     /// The number of lock commands sent to the nodes, for benchmarks. A server's own statistics differ, because they
     /// include the commands that scripts run.
     package var commands = 0

@@ -82,7 +82,7 @@ struct DurationTests {
         }
     }
 
-    @Test("health reports voting nodes, leases, waiting requests and undelivered releases")
+    @Test("health reports voting nodes, leases and waiting requests")
     func health() {
         play(nodes: 5) { script in
             let lock = script.hold(ttl: .seconds(60))
@@ -90,13 +90,13 @@ struct DurationTests {
             script.disconnect(4)
             let full = script.engine.health(at: script.now)
             #expect(full.voting.count == 4 && full.hasQuorum && full.spare == 1)
-            #expect(full.leases == 1 && full.waiting == 1 && full.owedReleases == 0)
+            #expect(full.leases == 1 && full.waiting == 1)
             script.disconnect(3)
             script.disconnect(2)
             script.release(lock)
             let poor = script.engine.health(at: script.now)
             #expect(poor.voting.count == 2 && !poor.hasQuorum && poor.spare == 0)
-            #expect(poor.leases == 0 && poor.owedReleases == 3)
+            #expect(poor.leases == 0)
         }
     }
 }
