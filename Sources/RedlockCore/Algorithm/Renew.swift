@@ -203,9 +203,12 @@ struct HeldLease: Sendable {
         nextRenewal = context.now + retryDelay + Nanoseconds(upTo: retryDelay, random: context.random())
     }
 
+    /// The calls of `extend` that wait for the renewal in progress or for the next requested one.
+    private var waitingCallers: [ExtensionID] { (renewal?.callers ?? []) + (pending?.callers ?? []) }
+
     /// Removes and returns all calls of `extend` that wait for a renewal.
     mutating func takeCallers() -> [ExtensionID] {
-        let callers = (renewal?.callers ?? []) + (pending?.callers ?? [])
+        let callers = waitingCallers
         renewal?.callers = []
         pending?.callers = []
         lateReplyDeadline = .distantFuture
@@ -214,7 +217,10 @@ struct HeldLease: Sendable {
 
     /// Cancels the renewal in progress and the next requested one. Returns their `extend` calls.
     mutating func cancelRenewals() -> [ExtensionID] {
-        (renewal.take()?.callers ?? []) + (pending.take()?.callers ?? [])
+        let callers = waitingCallers
+        renewal = nil
+        pending = nil
+        return callers
     }
 
     /// Shortens the validity by `gain`, the time that the client's clock may have missed (``ClockGain``). Begins a new
