@@ -55,8 +55,10 @@ extension Engine {
                 sessions.backlog.hasRenewal(index) || !session.machine.hasUnsentRenewal
             else { return .backlog }
             guard session.isContender == sessions.localQueues.contains(index) else { return .contenders }
-            guard !session.isContender || sessions.isWaitConsistent(of: index) else { return .wait }
-            if session.isContender { contenders += 1 }
+            if session.isContender {
+                guard sessions.isWaitConsistent(of: index) else { return .wait }
+                contenders += 1
+            }
             if session.machine.isHeld { held += 1 }
         }
         guard contenders == census.contenders else { return .contenders }
