@@ -24,14 +24,12 @@ package struct Nanoseconds: Hashable, Comparable, Sendable {
     package static func seconds(_ count: Int64) -> Nanoseconds { Nanoseconds(count * 1_000_000_000) }
 
     /// The duration in whole milliseconds, rounded up so that a TTL sent to Redis is never too short.
-    package var millisecondsRoundedUp: Int64 {
-        count / 1_000_000 + (count % 1_000_000 > 0 ? 1 : 0)
-    }
+    package var millisecondsRoundedUp: Int64 { roundedUp(toUnitsOf: 1_000_000) }
 
     /// The duration in whole seconds for display, rounded up so that a positive duration is never shown as zero.
-    package var secondsRoundedUp: Int64 {
-        count / 1_000_000_000 + (count % 1_000_000_000 > 0 ? 1 : 0)
-    }
+    package var secondsRoundedUp: Int64 { roundedUp(toUnitsOf: 1_000_000_000) }
+
+    private func roundedUp(toUnitsOf unit: Int64) -> Int64 { count / unit + (count % unit > 0 ? 1 : 0) }
 
     package static func < (left: Nanoseconds, right: Nanoseconds) -> Bool { left.count < right.count }
     package static func + (left: Nanoseconds, right: Nanoseconds) -> Nanoseconds {
