@@ -149,10 +149,8 @@ extension Sessions {
             if let head = id.flatMap(localQueues.head) { notify(head, by: node, effects: &effects) }
         case .received(let message, let name):
             for head in localQueues.heads(listeningTo: name) {
-                switch message {
-                case .turn(let order) where order != table[head].queue?.entry.order: break
-                case .turn, .free: notify(head, by: node, isTurn: message != .free, effects: &effects)
-                }
+                if case .turn(let order) = message, order != table[head].queue?.entry.order { continue }
+                notify(head, by: node, isTurn: message != .free, effects: &effects)
             }
         }
     }
