@@ -72,8 +72,14 @@ package struct StoredKeys: Sendable {
     }
 
     /// The library's Lua scripts that a server caches. Scripts that are always sent as source are not listed.
-    enum Script: Sendable {
-        case acquire, extend, raise, release, acquireShared, extendShared, releaseShared
+    struct Script: Hashable, Sendable {
+        enum Kind {
+            case acquire, extend, raise, release
+        }
+
+        let kind: Kind
+        /// Whether this is the variant for readers and permit holders.
+        let isShared: Bool
     }
 
     /// An undo record: the state of one resource, and the fencing low-water mark, before a change.
@@ -305,15 +311,16 @@ extension StoredKeys {
     /// Caches the command's script if the command includes the source. Returns whether the server can run the command.
     mutating func loadScript(of command: Command) -> Bool {
         let isShared = command.mode.hasSharedHolders
-        let script: Script
+        let kind: Script.Kind
         switch command.verb {
-        case .acquire(_, let form) where form != .plain: script = isShared ? .acquireShared : .acquire
-        case .extend: script = isShared ? .extendShared : .extend
-        case .repair where isShared: script = .extendShared
-        case .raise: script = .raise
-        case .release(.nothing): script = isShared ? .releaseShared : .release
+        case .acquire(_, let form) where form != .plain: kind = .acquire
+        case .extend: kind = .extend
+        case .repair where isShared: kind = .extend
+        case .raise: kind = .raise
+        case .release(.nothing): kind = .release
         default: return true
         }
+        let script = Script(kind: kind, isShared: isShared)
         let hasSource = command.scriptMode == .loaded ? !flushedScripts.contains(script) : command.scriptMode == .source
         if hasSource { scripts.insert(script) }
         return !hasScripts || scripts.contains(script)
