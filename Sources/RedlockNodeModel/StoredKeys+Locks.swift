@@ -14,9 +14,7 @@ extension StoredKeys {
         guard loadScript(of: command) else { return (Self.unknownScript, .nothing) }
         for resource in resources { dropExpired(resource, at: reading) }
         let wall = Self.wall(reading)
-        let isForeign = resources.contains {
-            held($0).map { $0.ownerID != command.ownerID || $0.form != .lock } ?? false
-        }
+        let isForeign = resources.contains { held($0)?.isLock(of: command.ownerID) == false }
         let isGone = resources.contains { held($0) == nil }
         func entry(_ milliseconds: Int64) -> Entry {
             Entry(ownerID: command.ownerID, expiresAt: wall + milliseconds, origin: origin)
@@ -55,12 +53,13 @@ extension StoredKeys {
     ) {
         var deleted: Entry?
         for resource in resources {
-            let entry = held(resource).flatMap {
-                $0.ownerID == command.ownerID && $0.form == .lock ? $0 : nil
+            let entry = held(resource)
+            let isOurs = entry?.isLock(of: command.ownerID) == true
+            if isOurs {
+                forget(resource)
+                deleted = deleted ?? entry
             }
-            if entry != nil { forget(resource) }
-            deleted = deleted ?? entry
-            afterRelease(command, resource: resource, isDeleted: entry != nil, at: wall)
+            afterRelease(command, resource: resource, isDeleted: isOurs, at: wall)
         }
         return deleted.map { (.released, .deleted($0)) } ?? (.missing, .nothing)
     }

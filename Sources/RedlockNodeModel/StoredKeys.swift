@@ -23,6 +23,9 @@ package struct StoredKeys: Sendable {
         }
 
         package var isReserved: Bool { if case .reserved = form { true } else { false } }
+
+        /// Whether the key is an exclusive lock with this owner ID.
+        func isLock(of owner: OwnerID) -> Bool { form == .lock && ownerID == owner }
     }
 
     /// The kind of value that a key stores.
