@@ -116,18 +116,14 @@ extension StoredKeys {
         -> QueueEntry?
     {
         var left = room(for: Want(command.mode), beside: holders)
-        for index in 0...Limits.passedWaiters {
+        for index in 0..<Limits.passedWaiters {
             guard let other = entry(at: index, of: resource, before: command.order, wall: wall) else { return nil }
             // Leave a free permit for this waiter only if the waiter can use one. A waiter that is configured with a
             // smaller semaphore cannot use the permits with higher numbers.
             if room(for: other.waiter.want, beside: holders) > 0 { left -= 1 }
-            if !other.waiter.want.canShare(with: Want(command.mode)) || left == 0
-                || index == Limits.passedWaiters
-            {
-                return other
-            }
+            if !other.waiter.want.canShare(with: Want(command.mode)) || left == 0 { return other }
         }
-        return nil
+        return entry(at: Limits.passedWaiters, of: resource, before: command.order, wall: wall)
     }
 
     private mutating func store(
