@@ -54,10 +54,7 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
 
     /// Processes all connections again, because a node has changed. Safe to call from any thread.
     func nodesChanged() {
-        loop.perform { [weak self] in
-            guard let self else { return }
-            for node in self.connections.indices { self.serve(node) }
-        }
+        loop.perform { [weak self] in self?.serveAll() }
     }
 
     // MARK: Opening and closing
@@ -140,15 +137,17 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
         return waiting.min()
     }
 
-    func handleTimer() {
-        for node in connections.indices { serve(node) }
-    }
+    func handleTimer() { serveAll() }
 
     func close() {
         for index in connections.indices { connections[index] = [:] }
     }
 
     // MARK: Serving
+
+    private func serveAll() {
+        for node in connections.indices { serve(node) }
+    }
 
     private func serve(_ node: Int) {
         // Serve the command connection first. A new connection may replace it in `serveOthers`, and any undelivered
