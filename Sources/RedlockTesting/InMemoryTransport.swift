@@ -161,7 +161,6 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
     }
 
     private func serve(_ node: Int, kind: Kind) {
-        guard connections[node][kind] != nil else { return }
         deliver(shared.state.withLock { execute(node, kind: kind, state: &$0) }, node: node, kind: kind)
     }
 
@@ -213,7 +212,7 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
                 output.answers.append(command.verb == nil ? state.labelled(answer, key: key, node: node) : answer)
                 for (message, name) in published {
                     let listeners = state.nodes[node].subscribers[Channel.name(of: name)]?.compactMap(\.transport) ?? []
-                    if !listeners.isEmpty { output.messages.append((message, name, listeners)) }
+                    output.messages.append((message, name, listeners))
                 }
             case .subscribe(let isWanted, let channel):
                 state.nodes[node].subscribe(isWanted, transport: self, to: channel)
