@@ -132,9 +132,9 @@ extension InMemoryNodes {
 
     /// Returns the owner ID that a quorum of the nodes stores in the key, or nil if no owner has a quorum.
     public func holder(of key: some Redlock.ResourceConvertible) -> String? {
-        var votes: [String: Int] = [:]
-        for case let found? in keys(of: key) { votes[found.ownerID, default: 0] += 1 }
-        return votes.first { $0.value >= count / 2 + 1 }?.key
+        let owners = keys(of: key).compactMap { $0?.ownerID }
+        let quorum = Rules.quorum(of: count)
+        return owners.first { owner in owners.count { $0 == owner } >= quorum }
     }
 
     /// Whether any node has the key.
