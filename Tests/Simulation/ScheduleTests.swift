@@ -147,4 +147,14 @@ struct ScheduleTests {
         #expect(correction(of: Limits.fencingProposal + 2) == nil, "a client may be raising it")
         #expect(correction(of: bad, also: [Fault(.setCounters, at: 1, nodes: [0])]) == nil)
     }
+
+    @Test("the simulated operator trusts a huge counter that another node confirms, but never the maximum token")
+    func plausibleCounters() {
+        let number = Limits.fencingProposal + 2 * Limits.fencingCountersMissed
+        let witness = number - Limits.fencingCountersMissed
+        #expect(Fault.highestPlausible(among: [number, witness], spare: 1) == number)
+        #expect(Fault.highestPlausible(among: [number, witness - 1], spare: 1) == witness - 1)
+        let maximum = Limits.highestFencingToken
+        #expect(Fault.highestPlausible(among: [maximum, maximum, 1], spare: 1) == 1)
+    }
 }

@@ -23,7 +23,17 @@ extension Fault {
         let isUnchanged = counter == amount || counter > Limits.fencingProposal + Limits.fencingCountersMissed
         guard isUnchanged, !wasJustWritten else { return nil }
         let spare = options.nodes - Rules.quorum(of: options.nodes)
-        let plausible = Rules.highestPlausible(among: counters, spare: spare)
+        let plausible = Self.highestPlausible(among: counters, spare: spare)
         return counter > plausible ? plausible : nil
+    }
+
+    /// Returns the highest fencing counter that does not look corrupt. A counter above `Limits.fencingProposal` is
+    /// trusted only if more than `spare` nodes report a similar or higher value.
+    static func highestPlausible(among numbers: [Int64], spare: Int) -> Int64 {
+        numbers.filter { number in
+            let witnesses = numbers.count { $0 >= number - Limits.fencingCountersMissed }
+            return number < Limits.highestFencingToken
+                && Rules.isPlausible(number: number, proposed: 0, isConfirmed: witnesses > spare)
+        }.max() ?? 0
     }
 }

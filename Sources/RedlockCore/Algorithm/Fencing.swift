@@ -134,14 +134,4 @@ extension Rules {
     package static func isPlausible(number: Int64, proposed: Int64, isConfirmed: Bool) -> Bool {
         number <= Limits.fencingProposal || number - Limits.fencingCountersMissed <= proposed || isConfirmed
     }
-
-    /// Returns the highest fencing counter that does not look corrupt. A counter above ``Limits/fencingProposal`` is
-    /// trusted only if more than `spare` nodes report a similar or higher value.
-    package static func highestPlausible(among numbers: [Int64], spare: Int) -> Int64 {
-        numbers.filter { number in
-            let witnesses = numbers.count { $0 >= number - Limits.fencingCountersMissed }
-            return number < Limits.highestFencingToken
-                && isPlausible(number: number, proposed: 0, isConfirmed: witnesses > spare)
-        }.max() ?? 0
-    }
 }

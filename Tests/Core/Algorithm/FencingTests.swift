@@ -696,14 +696,6 @@ struct FencingTests {
         #expect(numbers.count == Limits.fencingCountersRemembered && numbers.highest(of: key(0)) == 1)
     }
 
-    @Test(
-        "A node confirms a counter that is at most `fencingCountersMissed` above its own", arguments: [0, 1] as [Int64])
-    func witness(beyond: Int64) {
-        let number = Limits.fencingProposal + 2 * Limits.fencingCountersMissed
-        let other = number - Limits.fencingCountersMissed - beyond
-        #expect(Rules.highestPlausible(among: [number, other], spare: 1) == (beyond == 0 ? number : other))
-    }
-
     @Test("A reading of the wall clock advances with the boot clock")
     func laterReading() {
         let reading = WallClockReading(microseconds: 5, at: Instant(nanoseconds: 0))
@@ -723,10 +715,8 @@ struct FencingTests {
         }
     }
 
-    @Test("The largest timestamp is a plausible fencing counter, but the maximum token is not")
+    @Test("The largest timestamp is a plausible fencing counter")
     func lastNumbers() {
         #expect(Rules.isPlausible(number: Limits.fencingProposal, proposed: 0, isConfirmed: false))
-        #expect(
-            Rules.highestPlausible(among: [Limits.highestFencingToken, Limits.highestFencingToken, 1], spare: 1) == 1)
     }
 }
