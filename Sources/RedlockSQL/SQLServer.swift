@@ -14,7 +14,7 @@ struct SQLServer {
     static let versionRowMissing = "the table redlock has been emptied; run `redlock init` to repair it"
     static let locked =
         "another session has locked the row or the table for too long: its commit may be waiting for a synchronous "
-        + "standby, or a backup may not exclude the table redlock"
+        + "standby, or a backup may be locking the table redlock"
     static let standbyMissing = ServerInfo.Remark(
         seen: "commits are waiting for a synchronous standby", risk: "No lock can be acquired or renewed.",
         change:
