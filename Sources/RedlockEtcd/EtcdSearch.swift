@@ -34,7 +34,7 @@ final class EtcdSearch {
     /// When this search began to sign in, on the `BootClock`; nil until then.
     private var signInStart: Int64?
     /// Whether another search for the same node is signing in.
-    var hasRival = { false }
+    var hasConcurrentSignIn = { false }
     private var handler: ((Result<Finding, EtcdFailure>) -> Void)?
 
     /// Creates a search among the cluster members in `address`. Call ``begin(_:)`` to start it.
@@ -91,8 +91,9 @@ final class EtcdSearch {
         guard session.hasUser else { return read(with: session) }
         session.ping { [self] failure in
             if let failure { return dropCandidate(failure) }
-            // Stay idle beside a rival. The engine ends this dial when the rival succeeds, or else starts another.
-            guard signInStart != nil || !hasRival() else { return }
+            // Stay idle while another search signs in. The engine ends this dial if that search succeeds, and
+            // otherwise starts a new dial.
+            guard signInStart != nil || !hasConcurrentSignIn() else { return }
             signInStart = signInStart ?? BootClock.nanoseconds
             read(with: session)
         }

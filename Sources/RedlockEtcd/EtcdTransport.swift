@@ -62,7 +62,9 @@ package final class EtcdTransport: Transport {
         // dead too.
         let client = HTTPClient(loop: loop)
         let search = EtcdSearch(client, for: nodes[node].address, resolvers: nodes[node].resolvers)
-        search.hasRival = { [unowned self] in nodes[node].connections.all.contains { $0.search.isSigningIn } }
+        search.hasConcurrentSignIn = { [unowned self] in
+            nodes[node].connections.all.contains { $0.search.isSigningIn }
+        }
         let connection = EtcdNodeConnection(search, loop: loop, handler: handler)
         nodes[node].connections.add(connection, as: id)
         connection.open(timeLimit: timeLimit, isReadOnlyClient: isReadOnlyClient)
