@@ -91,10 +91,12 @@ final class EtcdSearch {
         guard session.hasUser else { return read(with: session) }
         session.ping { [self] failure in
             if let failure { return dropCandidate(failure) }
-            // Stay idle while another search signs in. The engine ends this dial if that search succeeds, and
-            // otherwise starts a new dial.
-            guard signInStart != nil || !hasConcurrentSignIn() else { return }
-            signInStart = signInStart ?? BootClock.nanoseconds
+            if signInStart == nil {
+                // Stay idle while another search signs in. The engine ends this dial if that search succeeds, and
+                // otherwise starts a new dial.
+                guard !hasConcurrentSignIn() else { return }
+                signInStart = BootClock.nanoseconds
+            }
             read(with: session)
         }
     }
