@@ -89,8 +89,8 @@ final class EtcdSearch {
         sessions.append(session)
         candidates += 1
         guard session.hasUser else { return read(with: session) }
-        session.ping { [self] failure in
-            if let failure { return dropCandidate(failure) }
+        session.ping { [self] result in
+            if case .failure(let failure) = result { return dropCandidate(failure) }
             if signInStart == nil {
                 // Stay idle while another search signs in. The engine ends this dial if that search succeeds, and
                 // otherwise starts a new dial.

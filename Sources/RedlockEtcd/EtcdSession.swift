@@ -68,10 +68,8 @@ final class EtcdSession {
     }
 
     /// Sends a request that costs the member almost nothing. Any response counts as a success.
-    func ping(_ done: @escaping (EtcdFailure?) -> Void) {
-        send("/version", request: .record([:]), line: nil) {
-            if case .failure(let failure) = $0 { done(failure) } else { done(nil) }
-        }
+    func ping(_ done: @escaping (Result<HTTPClient.Response, EtcdFailure>) -> Void) {
+        send("/version", request: .record([:]), line: nil, completion: done)
     }
 
     /// Authenticates, if the address includes a user.
