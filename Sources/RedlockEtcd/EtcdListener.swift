@@ -33,7 +33,7 @@ final class EtcdListener {
     }
 
     private func watch() {
-        let request = EtcdRequest.watch(EtcdKeys.locks, to: EtcdKeys.end(of: EtcdKeys.locks), onlyDeletions: true)
+        let request = EtcdRequest.watchDeletions(of: EtcdKeys.locks, to: EtcdKeys.end(of: EtcdKeys.locks))
         session.follow("/v3/watch", request: request) { [self] part in
             guard part["canceled"] == nil else {
                 return end(EtcdFailure(text: "etcd cancelled the watch on the locks", kind: .unreachable))

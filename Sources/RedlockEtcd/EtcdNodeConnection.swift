@@ -109,7 +109,7 @@ extension EtcdNodeConnection {
     }
 
     private func watch(_ serverInfo: ServerInfo, revision: Int64, voteTime: Nanoseconds?) {
-        session?.follow("/v3/watch", request: EtcdRequest.watch(EtcdKeys.marker, onlyDeletions: true)) { [self] part in
+        session?.follow("/v3/watch", request: EtcdRequest.watchDeletions(of: EtcdKeys.marker)) { [self] part in
             guard phase == .connecting, part["created"] == .bool(true), part["canceled"] == nil else {
                 return end(
                     EtcdFailure(

@@ -69,12 +69,12 @@ enum EtcdRequest {
 
     static func delete(_ key: [UInt8]) -> JSON { .record(["request_delete_range": .record(["key": encoded(key)])]) }
 
-    /// Returns a request that watches `key`, or the range `key..<end` if `end` is given.
-    static func watch(_ key: [UInt8], to end: [UInt8]? = nil, onlyDeletions: Bool) -> JSON {
+    /// Returns a request that watches for the deletion of `key`, or of any key in `key..<end` if `end` is given.
+    static func watchDeletions(of key: [UInt8], to end: [UInt8]? = nil) -> JSON {
         .record([
             "create_request": .record([
                 "key": encoded(key), "range_end": end.map(encoded),
-                "filters": onlyDeletions ? .array(["NOPUT"]) : nil,
+                "filters": .array(["NOPUT"]),
             ])
         ])
     }
