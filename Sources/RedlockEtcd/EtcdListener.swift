@@ -60,8 +60,13 @@ final class EtcdListener {
     /// only filter its events.
     func take(_ isWanted: Bool, key: [UInt8]) {
         guard isOpen else { return }
-        if isWanted { keys.insert(key) } else { keys.remove(key) }
-        answers.append(isWanted ? .subscribed : .unsubscribed)
+        if isWanted {
+            keys.insert(key)
+            answers.append(.subscribed)
+        } else {
+            keys.remove(key)
+            answers.append(.unsubscribed)
+        }
     }
 
     func flush() {
