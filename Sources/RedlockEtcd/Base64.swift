@@ -25,7 +25,7 @@ enum Base64 {
         }
         if count > 0 {
             write(digits: count + 1)
-            for _ in count..<3 { text.append(padding) }
+            text += repeatElement(padding, count: 3 - Int(count))
         }
         return String(decoding: text, as: UTF8.self)
     }

@@ -13,7 +13,7 @@ final class BlockingEtcdClient: @unchecked Sendable {
     private let client: HTTPClient
     private let search: EtcdSearch
     private var session: EtcdSession?
-    private let answers = Monitor<[EtcdSession.Answer]>([])
+    private let answers = Monitor<ArraySlice<EtcdSession.Answer>>([])
 
     init(with address: NodeAddress) throws(EtcdFailure) {
         if let failure = libcurlLibrary.failure { throw EtcdFailure(text: failure) }
@@ -53,7 +53,7 @@ final class BlockingEtcdClient: @unchecked Sendable {
         to question: @escaping @Sendable () -> Void
     ) throws(EtcdFailure) -> (value: JSON, date: Int64?) {
         loop.perform(question)
-        let answer = answers.wait(atMost: Self.timeout) { $0.isEmpty ? nil : $0.removeFirst() }
+        let answer = answers.wait(atMost: Self.timeout) { $0.popFirst() }
         return try (answer ?? .failure(EtcdFailure(text: "the server did not answer in time"))).get()
     }
 
