@@ -22,24 +22,25 @@ extension Reply {
     /// The placeholder for a string that is too long to be read.
     package static let tooLong = Reply.unexpected(NodeError.tooLong.text)
 
+    /// The message of an error; nil for other replies.
+    var errorText: String? { if case .error(let text) = self { text } else { nil } }
+
+    /// The first word of an error, such as `OOM`; nil for other replies.
+    private var errorCode: String? { errorText.map { text in String(text.prefix { $0 != " " }) } }
+
     /// The message of a transient error; nil for other replies. For example, Redis 8 rejects a subscription while it is
     /// out of memory.
     var transientError: String? {
-        guard case .error(let text) = self else { return nil }
-        return ["OOM", "BUSY", "LOADING", "MASTERDOWN"].contains(text.prefix { $0 != " " }) ? text : nil
+        ["OOM", "BUSY", "LOADING", "MASTERDOWN"].contains(errorCode) ? errorText : nil
     }
 
     /// Whether this error describes the state of the server, so that any other write would have failed too.
     var rejectsAllWrites: Bool {
-        guard case .error(let text) = self else { return false }
-        return transientError != nil || ["NOREPLICAS", "MISCONF", "READONLY"].contains(text.prefix { $0 != " " })
+        transientError != nil || ["NOREPLICAS", "MISCONF", "READONLY"].contains(errorCode)
     }
 
     /// Whether this is an authentication or permission error.
-    var isDenial: Bool {
-        guard case .error(let text) = self else { return false }
-        return ["NOAUTH", "WRONGPASS", "NOPERM"].contains(text.prefix { $0 != " " })
-    }
+    var isDenial: Bool { ["NOAUTH", "WRONGPASS", "NOPERM"].contains(errorCode) }
 
     /// Whether this reply shows that the server is a cluster member. Works for replies to INFO, HELLO and commands with
     /// a key.

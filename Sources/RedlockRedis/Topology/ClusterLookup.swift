@@ -105,7 +105,7 @@ final class ClusterLookup: Lookup {
             return ConnectionFailure("\(member): cannot check its connectivity to its peers; \(advice)", kind: .denied)
         }
         // Some Redis versions answer CLUSTER SLOTS while they load their data, but not CLUSTER NODES.
-        let reason = if case .error(let text) = reply { text } else { "unexpected reply" }
+        let reason = reply.errorText ?? "unexpected reply"
         return ConnectionFailure("\(member): CLUSTER NODES: \(reason)", kind: .notReady)
     }
 

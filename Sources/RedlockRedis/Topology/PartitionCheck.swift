@@ -43,7 +43,7 @@ enum PartitionCheck {
                     "this cluster uses --partitions \(count), but this client uses \(keys.partition.count); "
                     + "use the same number for all clients")
         default:
-            let error = all.lazy.compactMap { if case .error(let text) = $0 { text } else { nil } }.first
+            let error = all.compactMap(\.errorText).first
             return .unknown(
                 ConnectionFailure(
                     "key \(Partition.countKey): \(error ?? "not a number")",
