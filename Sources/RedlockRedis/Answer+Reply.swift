@@ -11,12 +11,12 @@ extension Answer {
         case (.acquire(_, .plain), _): self = .failed(NodeError(reply))
         case (.acquire, .list(let parts)), (.raise, .list(let parts)):
             self = Self.refusal(parts) ?? .failed(NodeError(reply))
-        case (.acquire, _): self = .failed(NodeError(reply))
         case (.repair, .integer(2)): self = .repaired
         case (.release(.nothing), .integer(1)): self = .released
         case (.extend, .integer(1)), (.repair, .integer(1)), (.release, .integer(1)): self = .granted
         case (.extend, .integer(0)), (.raise, .integer(0)), (.release, .integer(0)): self = .missing
-        case (_, .integer(-1)) where verb != .release(): self = .refused()
+        case (.extend, .integer(-1)), (.repair, .integer(-1)), (.raise, .integer(-1)), (.release(.lock), .integer(-1)):
+            self = .refused()
         default: self = .failed(NodeError(reply))
         }
     }
