@@ -124,8 +124,13 @@ package struct CommandFormatter {
     }
 
     private mutating func add(_ script: Script, as mode: Command.ScriptMode, keyCount: Int) {
-        add(mode == .digest ? "EVALSHA" : "EVAL")
-        add(mode == .digest ? script.digest : script.source)
+        if mode == .digest {
+            add("EVALSHA")
+            add(script.digest)
+        } else {
+            add("EVAL")
+            add(script.source)
+        }
         add(String(keyCount))
     }
 
@@ -139,19 +144,26 @@ package struct CommandFormatter {
     /// queues, after the lock keys. All owner IDs are concatenated in one argument.
     mutating func format(_ batch: BatchScript) -> [UInt8] {
         guard let form = batch.form else { preconditionFailure("a batch script must not be empty") }
-        let milliseconds = form.milliseconds
-        let isRelease = milliseconds == nil
         begin()
-        add(isRelease ? .releaseBatch : .extendBatch, as: .source, keyCount: batch.commands.count * (isRelease ? 2 : 1))
-        for command in batch.commands { add(command.key) }
-        if isRelease {
+        if let milliseconds = form.milliseconds {
+            add(Script.extendBatch, as: .source, keyCount: batch.commands.count)
+            for command in batch.commands { add(command.key) }
+            addOwnerIDs(of: batch)
+            add(String(milliseconds))
+        } else {
+            add(Script.releaseBatch, as: .source, keyCount: 2 * batch.commands.count)
+            for command in batch.commands { add(command.key) }
             for command in batch.commands { addQueue(of: command.key) }
+            addOwnerIDs(of: batch)
+            add("")
         }
+        return end()
+    }
+
+    private mutating func addOwnerIDs(of batch: BatchScript) {
         scratch.removeAll(keepingCapacity: true)
         for command in batch.commands { command.ownerID.write(to: &scratch) }
         add(scratch)
-        add(milliseconds.map { String($0) } ?? "")
-        return end()
     }
 
     private mutating func add(_ words: [String]) {
