@@ -187,17 +187,17 @@ extension RedisSocket {
         }
         guard let tls = connector.tls else { return becomeOpen() }
         do throws(TLSFailure) {
-            security = try tls.connect()
+            let security = try tls.connect()
+            self.security = security
             phase = .securing
-            try secure()
+            try secure(with: security)
         } catch {
             end(error)
         }
     }
 
     /// Continues the TLS handshake. Once the handshake is complete, sends the buffered commands.
-    private func secure() throws(TLSFailure) {
-        guard let security else { return }
+    private func secure(with security: any TransportSecurity) throws(TLSFailure) {
         if try security.handshake() {
             becomeOpen()
         } else {
@@ -230,7 +230,7 @@ extension RedisSocket {
             let count = unsafe recv(descriptor, buffer.baseAddress, buffer.count, 0)
             if count > 0 {
                 let bytes = unsafe UnsafeRawBufferPointer(rebasing: buffer[..<count])
-                if security == nil { unsafe parse(bytes) } else { unsafe unseal(bytes) }
+                if let security { unsafe unseal(bytes, with: security) } else { unsafe parse(bytes) }
                 // A short read means that the socket is drained, so skip the extra `recv`.
                 if count < buffer.count { return }
             } else if count == 0 {
@@ -242,11 +242,10 @@ extension RedisSocket {
     }
 
     /// Decrypts received bytes and parses the plaintext.
-    private func unseal(_ bytes: UnsafeRawBufferPointer) {
-        guard let security else { return }
+    private func unseal(_ bytes: UnsafeRawBufferPointer, with security: any TransportSecurity) {
         unsafe security.receive(bytes)
         do throws(TLSFailure) {
-            if case .securing = phase { try secure() }
+            if case .securing = phase { try secure(with: security) }
             // Decrypt all complete TLS records. Some may have arrived together with the end of the handshake.
             while self.security != nil, try readSealed(security) {}
         } catch {
