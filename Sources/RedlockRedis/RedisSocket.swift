@@ -60,7 +60,7 @@ final class RedisSocket {
         precondition(descriptor < 0, "a connection must be closed before it is released")
     }
 
-    var isClosed: Bool { if case .closed = phase { true } else { false } }
+    var isClosed: Bool { phase == .closed }
 
     /// Connects, and then sends any buffered bytes. A handler may be called before this method returns.
     ///
@@ -247,7 +247,7 @@ extension RedisSocket {
         do throws(TLSFailure) {
             if case .securing = phase { try secure(with: security) }
             // Decrypt all complete TLS records. Some may have arrived together with the end of the handshake.
-            while self.security != nil, try readSealed(security) {}
+            while phase == .open, try readSealed(security) {}
         } catch {
             return end(error)
         }
@@ -257,7 +257,6 @@ extension RedisSocket {
 
     /// Decrypts and parses one TLS record. Returns false if more bytes are needed.
     private func readSealed(_ security: any TransportSecurity) throws(TLSFailure) -> Bool {
-        if case .securing = phase { return false }
         let buffer = unsafe loop.plaintext
         let count = unsafe try security.read(into: buffer)
         if count > 0 { unsafe parse(UnsafeRawBufferPointer(rebasing: buffer[..<count])) }
