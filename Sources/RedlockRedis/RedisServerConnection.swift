@@ -248,7 +248,7 @@ extension NodeAddress {
     /// Returns the error text, or just "refused" if the text contains the password. An error in reply to AUTH may quote
     /// the password.
     func withoutPasswords(_ text: String) -> String {
-        let isSecret = password.map { text.contains($0) || text.contains($0.printable) } ?? false
-        return isSecret ? "refused" : text
+        guard let password, text.contains(password) || text.contains(password.printable) else { return text }
+        return "refused"
     }
 }
