@@ -7,8 +7,8 @@ extension NodeAddress {
     /// Blocks at most until the deadline, in nanoseconds of ``BootClock``.
     package func speaksTLS(until deadline: Int64) -> Bool {
         guard case .tcp = endpoint else { return false }
-        return BlockingConnection.firstByte(from: self, to: TLSHello.bytes, until: deadline).map(TLSHello.isAnswer)
-            ?? false
+        let first = BlockingConnection.firstByte(from: self, to: TLSHello.bytes, until: deadline)
+        return first == TLSHello.alert || first == TLSHello.handshake
     }
 
     /// Whether the server replies to a plaintext PING, even with an error. Used to diagnose a server that does not
@@ -38,9 +38,7 @@ enum TLSHello {
         return [handshake, 3, 1, 0, UInt8(message.count)] + message
     }()
 
-    private static let alert: UInt8 = 21
-    private static let handshake: UInt8 = 22
-
-    /// Whether a response that begins with this byte is a TLS record.
-    static func isAnswer(_ first: UInt8) -> Bool { first == alert || first == handshake }
+    /// The types of TLS record with which a server responds. The type is the first byte of a record.
+    static let alert: UInt8 = 21
+    static let handshake: UInt8 = 22
 }
