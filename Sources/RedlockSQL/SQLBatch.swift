@@ -27,11 +27,8 @@ struct SQLBatch {
     init(_ plans: [SQLCommandPlan]) {
         self.plans = plans
         answers = Array(repeating: nil, count: plans.count)
-        open = plans.indices.sorted { one, other in
-            let first = plans[one].key
-            let second = plans[other].key
-            return first == second ? one < other : first.lexicographicallyPrecedes(second)
-        }
+        // The sort is stable, which keeps the commands with the same key in order.
+        open = plans.indices.sorted { plans[$0].key.lexicographicallyPrecedes(plans[$1].key) }
         plan()
     }
 
