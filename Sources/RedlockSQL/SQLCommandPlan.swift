@@ -114,8 +114,8 @@ extension SQLCommandPlan {
             let state = KeyState(results[last])
             guard results[0].isTaken else {
                 guard acquisition != .plain else { return .refused() }
-                return .refused(
-                    milliseconds: state?.milliseconds ?? Self.undecidedTime, owner: state?.owner ?? .anonymous)
+                guard let state else { return .refused(milliseconds: Self.undecidedTime, owner: .anonymous) }
+                return .refused(milliseconds: state.milliseconds, owner: state.owner)
             }
             return acquisition.proposedToken == nil || results[1].changed > 0
                 ? .granted : .tooLow(state?.counter ?? Limits.highestFencingToken)
