@@ -109,7 +109,7 @@ final class SQLNodeConnection {
     private func nextBatch() -> SQLBatch {
         let plans = Array(queue.prefix(Self.commandsPerBatch))
         queue.removeFirst(plans.count)
-        for plan in plans { if let key = plan.newKey { cleaning.recordWrite(key) } }
+        for key in plans.compactMap(\.newKey) { cleaning.recordWrite(key) }
         return SQLBatch(plans)
     }
 

@@ -75,11 +75,9 @@ internal import RedlockCore
     /// The IP addresses of the host, in the order in which to try them.
     private static func hosts(of address: NodeAddress, order: AddressOrder) throws(DialFailure) -> [String] {
         guard case .tcp(let host, let port) = address.endpoint else { return [] }
-        let hosts: [String]
-        switch SocketAddress.resolve(host: host, port: port, numeric: false) {
-        case .success(let addresses): hosts = order.arrange(addresses).compactMap(\.numericHost)
-        case .failure(let error): throw DialFailure(error.description)
-        }
+        let found = SocketAddress.resolve(host: host, port: port, numeric: false)
+        let addresses = try found.mapError { DialFailure($0.description) }.get()
+        let hosts = order.arrange(addresses).compactMap(\.numericHost)
         guard !hosts.isEmpty else { throw DialFailure("the host has no address") }
         return hosts
     }
