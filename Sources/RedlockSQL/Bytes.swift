@@ -1,3 +1,5 @@
+private let hexadecimalDigits = [UInt8]("0123456789abcdef".utf8)
+
 extension Sequence<UInt8> {
     /// The 64-bit FNV-1a hash of the bytes.
     var digest: UInt64 { reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 } }
@@ -5,10 +7,9 @@ extension Sequence<UInt8> {
     var hexadecimal: String {
         var text: [UInt8] = []
         text.reserveCapacity(2 * underestimatedCount)
-        func digit(_ value: UInt8) -> UInt8 { value < 10 ? 0x30 + value : 0x57 + value }
         for byte in self {
-            text.append(digit(byte >> 4))
-            text.append(digit(byte & 15))
+            text.append(hexadecimalDigits[Int(byte >> 4)])
+            text.append(hexadecimalDigits[Int(byte & 15)])
         }
         return String(decoding: text, as: UTF8.self)
     }
