@@ -67,7 +67,6 @@ internal import RedlockPlatform
     }
 
     func close(discardUnsent: Bool) {
-        if case .closed = phase { return }
         phase = .closed
         // The library sends a quit message when it closes, which could block if the server has stopped reading. So if a
         // call is pending, shut down the socket's sending side first.
