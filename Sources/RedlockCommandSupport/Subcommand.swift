@@ -44,10 +44,8 @@ package struct Subcommand: Sendable {
 
     /// The help for a terminal of 80 columns.
     func help(of program: String) -> String {
-        let groups = options.map(\.group).reduce(into: [String]()) { if !$0.contains($1) { $0.append($1) } }
-        let tables = groups.map { group in
-            (group.isEmpty ? "" : group + ":\n")
-                + Page.table(options.filter { $0.group == group }.map { ($0.label, $0.fullHelp) })
+        let tables = options.grouped(by: \.group).map { heading, members in
+            (heading.isEmpty ? "" : heading + ":\n") + Page.table(members.map { ($0.label, $0.fullHelp) })
         }
         let head = "usage: \(usage(of: program))\n" + Page.wrapped(sentence).joined(separator: "\n")
         return ([head] + tables + (notes.isEmpty ? [] : [notes])).joined(separator: "\n\n")

@@ -130,16 +130,16 @@ extension Diagnosis {
 
     /// Merges identical findings for different nodes into one finding that lists all of those nodes.
     private func merged(_ findings: [Finding]) -> [Finding] {
-        var merged: [Finding] = []
-        for finding in findings {
-            let same = merged.firstIndex { other in
-                var other = other
-                other.nodes = finding.nodes
-                return other == finding
-            }
-            if let same { merged[same].nodes += finding.nodes } else { merged.append(finding) }
+        func withoutNodes(_ finding: Finding) -> Finding {
+            var finding = finding
+            finding.nodes = []
+            return finding
         }
-        return merged
+        return findings.grouped(by: withoutNodes).map { group in
+            var finding = group.key
+            finding.nodes = group.members.flatMap(\.nodes)
+            return finding
+        }
     }
 
     private func text(_ finding: Finding) -> String {

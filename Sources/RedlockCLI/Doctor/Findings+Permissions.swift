@@ -1,3 +1,4 @@
+import RedlockCommandSupport
 import RedlockCore
 
 extension NodeFindings {
@@ -20,12 +21,12 @@ extension NodeFindings {
                     risk: needed[0].loss,
                     change: grant(needed), costsVote: true))
         }
-        for group in grouped(refused(.feature) + refused(.optional)) {
+        for (loss, group) in (refused(.feature) + refused(.optional)).grouped(by: \.loss) {
             findings.append(
                 Finding(
                     group[0].need == .optional ? .note : .warning, code: .permissionsWanted,
                     seen: "this user is not allowed to \(uses(of: group))",
-                    risk: group[0].loss, change: grant(group)))
+                    risk: loss, change: grant(group)))
         }
         let restricted = missing.filter { if case .otherNames = $0.verdict { true } else { false } }
         if !restricted.isEmpty {
@@ -86,18 +87,5 @@ extension NodeFindings {
     private static func grant(_ permissions: [Permission]) -> String {
         "Grant \(permissions.map(\.rule).joined(separator: " ")) to this user (ACL SETUSER). "
             + "See docs/operations/checklist.md for the full ACL rule."
-    }
-
-    /// Groups the permissions whose absence has the same consequence (``Permission/loss``).
-    private static func grouped(_ permissions: [Permission]) -> [[Permission]] {
-        var groups: [[Permission]] = []
-        for permission in permissions {
-            if let index = groups.firstIndex(where: { $0[0].loss == permission.loss }) {
-                groups[index].append(permission)
-            } else {
-                groups.append([permission])
-            }
-        }
-        return groups
     }
 }

@@ -1,3 +1,4 @@
+import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
 
@@ -131,15 +132,9 @@ enum SetFindings {
     private static func groups(
         _ reports: [NodeReport], by key: (NodeReport) -> String?
     ) -> [(key: String, nodes: [String])] {
-        var groups: [(key: String, nodes: [String])] = []
-        for report in reports {
-            guard let value = key(report) else { continue }
-            if let index = groups.firstIndex(where: { $0.key == value }) {
-                groups[index].nodes.append(report.node)
-            } else {
-                groups.append((value, [report.node]))
-            }
+        reports.grouped(by: key).compactMap { value, members in
+            guard let value, members.count > 1 else { return nil }
+            return (key: value, nodes: members.map(\.node))
         }
-        return groups.filter { $0.nodes.count > 1 }
     }
 }
