@@ -57,7 +57,7 @@ struct Diagnosis: Sendable {
     }
 
     private var votingNodes: NodeSet {
-        reports.indices.reduce(into: NodeSet()) { if votes(reports[$1].node) { $0.insert($1) } }
+        NodeSet(first: reports.count).filter { votes(reports[$0].node) }
     }
 
     /// The minimum number of nodes that make a quorum.

@@ -22,8 +22,8 @@ enum SetFindings {
     /// Reports nodes that share a host, if the remaining nodes could not make a quorum without that host.
     static func sameHost(_ reports: [NodeReport], quorum: Quorum) -> [Finding] {
         func isNeeded(_ host: String) -> Bool {
-            let others = reports.indices.filter { reports[$0].host != host }
-            return !quorum.isMet(by: others.reduce(into: NodeSet()) { $0.insert($1) })
+            let others = NodeSet(first: reports.count).filter { reports[$0].host != host }
+            return !quorum.isMet(by: others)
         }
         return groups(reports, by: \.host).filter { isNeeded($0.key) }.map { host, nodes in
             let all = nodes.count == reports.count ? "all" : "\(nodes.count) of \(reports.count)"
