@@ -1,7 +1,5 @@
 /// Formats tables for terminal output.
 package enum Columns {
-    package static let space = "  "
-
     /// Returns a table of left-aligned columns under a bold header.
     package static func table(header: [String], rows: [[String]]) -> String {
         let lines = aligned([header] + rows, left: header.count)
@@ -11,11 +9,14 @@ package enum Columns {
     /// Pads each column to its widest cell. The first `left` columns are left-aligned; the others, usually numbers, are
     /// right-aligned.
     package static func aligned(_ rows: [[String]], left: Int = 1) -> [String] {
-        padded(rows, left: left).map { row in
-            var line = row.joined(separator: space)
-            while line.last == " " { line.removeLast() }
-            return line
-        }
+        padded(rows, left: left).map { line(of: $0) }
+    }
+
+    /// Joins the padded cells of a row, without trailing spaces.
+    package static func line(of row: [String]) -> String {
+        var line = row.joined(separator: "  ")
+        while line.last == " " { line.removeLast() }
+        return line
     }
 
     /// Returns the padded cells, for callers that process them further.

@@ -19,13 +19,12 @@ extension Diagnosis {
             "node", "state", "round trip", "server", "role", "up", "on disk", "memory", "clock", "permissions", "loop",
         ]
         let rows = Columns.padded([header] + reports.map { [$0.node, state($0.node)] + $0.cells }, left: header.count)
-        return rows.enumerated().map { index, row in
+        let lines = zip(reports, rows.dropFirst()).map { report, row in
             var row = row
-            if index > 0 { row[1] = Console.styled(row[1], style: votes(reports[index - 1].node) ? .good : .bad) }
-            var line = row.joined(separator: Columns.space)
-            while line.last == " " { line.removeLast() }
-            return index == 0 ? Console.styled(line, style: .strong) : line
-        }.joined(separator: "\n")
+            row[1] = Console.styled(row[1], style: votes(report.node) ? .good : .bad)
+            return Columns.line(of: row)
+        }
+        return ([Console.styled(Columns.line(of: rows[0]), style: .strong)] + lines).joined(separator: "\n")
     }
 
     /// A table of the TLS connections; empty if no node uses TLS.
