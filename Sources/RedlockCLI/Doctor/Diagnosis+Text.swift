@@ -10,7 +10,7 @@ extension Diagnosis {
     var text: String {
         let sections = Finding.Severity.allCases.compactMap { section($0) }
         let style: Console.Style = verdict == .fine ? .good : verdict == .noQuorum ? .bad : .warning
-        let verdict = "\(Console.styled("\(self.verdict.text):", style: style)) \(summary)."
+        let verdict = "\(Console.styled("\(self.verdict.rawValue.inWords):", style: style)) \(summary)."
         return ([table] + securityTable + sections + [verdict]).joined(separator: "\n\n")
     }
 

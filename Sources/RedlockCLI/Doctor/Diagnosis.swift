@@ -97,7 +97,3 @@ struct Diagnosis: Sendable {
         return "\(set): \(tolerates); \(silent) cannot vote now, so it tolerates \(more)"
     }
 }
-
-extension Diagnosis.Verdict {
-    var text: String { self == .noQuorum ? "no quorum" : rawValue }
-}
