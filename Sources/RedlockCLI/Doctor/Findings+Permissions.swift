@@ -8,11 +8,8 @@ extension NodeFindings {
         guard server.mode != .sentinel else { return [] }
         var findings: [Finding] = []
         let missing = server.missingPermissions
-        func refused(_ need: Permission.Need) -> [Permission] {
-            missing.compactMap { permission, verdict in
-                if case .missing = verdict, permission.need == need { permission } else { nil }
-            }
-        }
+        let denied = missing.filter { $0.verdict == .missing }.map { $0.permission }
+        func refused(_ need: Permission.Need) -> [Permission] { denied.filter { $0.need == need } }
         let needed = refused(.vote)
         if !needed.isEmpty {
             findings.append(
@@ -28,7 +25,7 @@ extension NodeFindings {
                     seen: "this user is not allowed to \(uses(of: group))",
                     risk: loss, change: grant(group)))
         }
-        let restricted = missing.filter { if case .otherNames = $0.verdict { true } else { false } }
+        let restricted = missing.filter { $0.verdict == .otherNames }
         if !restricted.isEmpty {
             findings.append(otherNames(restricted.map { $0.permission }, expected: expected))
         }

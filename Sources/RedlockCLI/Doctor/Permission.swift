@@ -111,9 +111,9 @@ struct Permission: Hashable, Sendable {
 enum PermissionVerdict: Hashable, Sendable {
     case granted
     /// The user may not run the command, or the server does not support the command.
-    case missing(String)
+    case missing
     /// The user may run the command, but not on this key or channel.
-    case otherNames(String)
+    case otherNames
 
     /// Phrases that identify an "unsupported command" error from a server, a proxy or a managed service.
     private static let refusals = [
@@ -130,9 +130,9 @@ enum PermissionVerdict: Hashable, Sendable {
         if text.hasPrefix("NOPERM") {
             // An error about a key or a channel contains "to access". Redis 6 and 7.0 reply "… to access one of the
             // keys used as arguments", and later versions "No permissions to access a key".
-            self = text.contains("to access") ? .otherNames(text) : .missing(text)
+            self = text.contains("to access") ? .otherNames : .missing
         } else {
-            self = Self.refusals.contains(where: text.lowercased().contains) ? .missing(text) : .granted
+            self = Self.refusals.contains(where: text.lowercased().contains) ? .missing : .granted
         }
     }
 }
