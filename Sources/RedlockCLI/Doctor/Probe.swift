@@ -154,23 +154,28 @@ enum Probe {
     static func signIn(
         _ address: NodeAddress, connection: inout BlockingConnection
     ) throws(ProbeFailure) {
-        if let password = address.password, let words = address.signIn {
-            if case .error(let text) = try ask([words], connection: &connection)[0] {
-                // Omit the server's error text if it contains the password: a server may quote the AUTH command.
-                throw Reply.error(text).turnsAway
-                    ? .turnedAway(text)
-                    : .signIn(
-                        text.contains(password) || text.contains(password.printable) ? "refused" : text)
-            }
+        if let password = address.password, let words = address.signIn,
+            let text = try refusal(of: words, connection: &connection)
+        {
+            // Omit the server's error text if it contains the password: a server may quote the AUTH command.
+            throw .signIn(text.contains(password) || text.contains(password.printable) ? "refused" : text)
         }
-        if address.database != 0 {
-            let reply = try ask([["SELECT", String(address.database)]], connection: &connection)[0]
-            if case .error(let text) = reply { throw Reply.error(text).turnsAway ? .turnedAway(text) : .database(text) }
+        let select = ["SELECT", String(address.database)]
+        if address.database != 0, let text = try refusal(of: select, connection: &connection) { throw .database(text) }
+        if let text = try refusal(of: ["PING"], connection: &connection), text.hasPrefix("NOAUTH") {
+            throw .signIn(text)
         }
-        if case .error(let text) = try ask([["PING"]], connection: &connection)[0] {
-            if Reply.error(text).turnsAway { throw .turnedAway(text) }
-            if text.hasPrefix("NOAUTH") { throw .signIn(text) }
-        }
+    }
+
+    /// Sends a command, and returns the text of its error reply; nil if the command succeeds. Throws if the server
+    /// rejects the whole connection.
+    private static func refusal(
+        of command: [String], connection: inout BlockingConnection
+    ) throws(ProbeFailure) -> String? {
+        let reply = try ask([command], connection: &connection)[0]
+        guard case .error(let text) = reply else { return nil }
+        if reply.turnsAway { throw .turnedAway(text) }
+        return text
     }
 
     static var now: Instant { Instant(nanoseconds: BootClock.nanoseconds) }
