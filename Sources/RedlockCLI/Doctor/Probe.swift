@@ -89,12 +89,12 @@ enum Probe {
         let info = try ask(NodeAnswers.questions, connection: &connection)
         let answeredAt = now
         var samples: [NodeAnswers.ClockSample] = []
-        while samples.isEmpty || samples.count < clockSamples && now - answeredAt < samplingTime {
+        repeat {
             let wall = WallClock.microseconds
             let sentAt = now
             let reply = try ask([["TIME"]], connection: &connection)[0]
             samples.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: Answer([reply], to: .clock)))
-        }
+        } while samples.count < clockSamples && now - answeredAt < samplingTime
         let fencedKeys = [key, Command.counterKey(of: key), keys.lowWaterMark]
         let fencing = try ask([["EVAL", "return 0", "3"].words + fencedKeys], connection: &connection)[0]
         let permissions = try ask(Permission.all.map { $0.trial(on: key) }, connection: &connection)
