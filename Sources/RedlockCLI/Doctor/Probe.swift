@@ -82,9 +82,8 @@ enum Probe {
         let infoReplies: [Reply]
         do {
             infoReplies = try ask(ServerInfoReader.handshake(markerKey: keys.marker), connection: &connection)
-        } catch {
-            if case .connection(.ended) = error { throw .limitedProxy }
-            throw error
+        } catch .connection(.ended) {
+            throw .limitedProxy
         }
         let info = try ask(NodeAnswers.questions, connection: &connection)
         let answeredAt = now

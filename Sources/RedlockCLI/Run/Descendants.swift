@@ -142,7 +142,7 @@ final class Descendants {
         }
         let others = recipients.filter { $0.group != command.id && !$0.hasEnded }
         let spared = others.filter { kill($0.id, number) != 0 && errno == EPERM }
-        do { try command.signalGroup(number) } catch  where error == .gone {} catch { throw error }
+        do { try command.signalGroup(number) } catch .gone {}
         if !spared.isEmpty, number == SIGKILL { throw .notPermitted }
     }
 }
