@@ -36,14 +36,7 @@ struct Location: Sendable {
     }
 
     private init(of node: NodeAddress, keys: KeySpace, until deadline: Int64) throws(ProbeFailure) {
-        let transport: BlockingTransport
-        do {
-            transport = try BlockingTransport {
-                RedisTransport(to: [node], loop: $0, keys: keys, for: .reading)
-            }
-        } catch {
-            throw .connection(.noDescriptor(error.description))
-        }
+        let transport = try Probe.startTransport { RedisTransport(to: [node], loop: $0, keys: keys, for: .reading) }
         defer { transport.end() }
         while let event = transport.next(until: deadline) {
             if case .closed(let reason, let kind) = event {
