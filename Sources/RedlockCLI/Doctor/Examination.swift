@@ -52,17 +52,15 @@ final class Examination: Sendable {
     func run(_ expected: Expectations) async throws(OutOfResources) -> [NodeReport] {
         let outcomes: Result<[Outcome], ThreadError> = await withCheckedContinuation { continuation in
             do throws(ThreadError) {
-                try startThread { [self] in continuation.resume(returning: runBlocking(expected.policy)) }
+                try startThread { [self] in
+                    let result = Result { () throws(ThreadError) -> [Outcome] in try runBlocking(expected.policy) }
+                    continuation.resume(returning: result)
+                }
             } catch {
                 continuation.resume(returning: .failure(error))
             }
         }
-        let found: [Outcome]
-        do throws(ThreadError) {
-            found = try outcomes.get()
-        } catch {
-            throw OutOfResources(description: error.description)
-        }
+        let found = try outcomes.mapError { OutOfResources(description: $0.description) }.get()
         for case .failure(.connection(.noDescriptor(let text))) in found {
             throw OutOfResources(description: text)
         }
@@ -93,23 +91,18 @@ final class Examination: Sendable {
         }
     }
 
-    private func runBlocking(_ policy: Policy) -> Result<[Outcome], ThreadError> {
+    private func runBlocking(_ policy: Policy) throws(ThreadError) -> [Outcome] {
         let answers = Monitor([Int: Outcome]())
         let deadline = BootClock.nanoseconds + timeout.count
         for index in addresses.indices {
-            do throws(ThreadError) {
-                try startThread { [self, address = addresses[index]] in
-                    let outcome = ask(address, policy: policy, until: deadline)
-                    answers.update { $0[index] = outcome }
-                }
-            } catch {
-                return .failure(error)
+            try startThread { [self, address = addresses[index]] in
+                let outcome = ask(address, policy: policy, until: deadline)
+                answers.update { $0[index] = outcome }
             }
         }
         let limit = timeout.count + Self.slackMilliseconds * 1_000_000
         _ = answers.wait(atMost: limit) { $0.count == addresses.count ? () : nil }
-        return .success(
-            answers.update { answers in addresses.indices.map { answers[$0] ?? .failure(.lookUpTimedOut) } })
+        return answers.update { answers in addresses.indices.map { answers[$0] ?? .failure(.lookUpTimedOut) } }
     }
 }
 
