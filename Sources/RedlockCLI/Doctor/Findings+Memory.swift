@@ -116,7 +116,6 @@ extension NodeFindings {
         guard server.mode != .sentinel, server.notReady == nil else { return [] }
         let memory = server.memory
         var findings = [eviction(memory)].compactMap { $0 }
-        let limit = memory.limit ?? 0
         if let evicted = memory.evictedKeys, evicted > 0 {
             findings.append(
                 Finding(
@@ -129,8 +128,8 @@ extension NodeFindings {
                         + "noeviction`."
                 ))
         }
-        if limit > 0, let used = memory.used, Double(used) >= Double(limit) * Expectations.memoryShare,
-            server.refusal?.hasPrefix("OOM") != true
+        if let limit = memory.limit, limit > 0, let used = memory.used,
+            Double(used) >= Double(limit) * Expectations.memoryShare, server.refusal?.hasPrefix("OOM") != true
         {
             findings.append(
                 Finding(

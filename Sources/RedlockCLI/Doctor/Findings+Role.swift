@@ -5,8 +5,7 @@ extension NodeFindings {
     /// Reports a Sentinel or a replica, because locks need a primary. Also reports the failover risk of a primary that
     /// has replicas.
     static func role(_ server: ServerReport, expected: Expectations) -> [Finding] {
-        switch server.mode {
-        case .sentinel:
+        if server.mode == .sentinel {
             return [
                 Finding(
                     .problem, code: .sentinel, seen: "this is a Sentinel, not a server",
@@ -15,7 +14,6 @@ extension NodeFindings {
                         "List all Sentinels and the primary's name in one URL: redis+sentinel://a:26379,b:26379,c:26379/NAME",
                     costsVote: true)
             ]
-        case .standalone, .cluster, nil: break
         }
         if server.isReplica == true {
             return [
