@@ -53,12 +53,7 @@ enum ForgetCountersCommand {
                     Console.progress("\(address): \(report.summary(isDry: removal.isDry))")
                 }
                 if address.store != .redis { return removal.runOnStore(at: address, progress: progress) }
-                return removal.run(
-                    on: address,
-                    pause: { time in
-                        _ = usleep(UInt32(time.count / 1_000))
-                        return true
-                    }, progress: progress)
+                return removal.run(on: address, progress: progress)
             }.value
             Console.endProgress()
             isComplete = isComplete && report.failure == nil

@@ -1,5 +1,6 @@
 import RedlockCore
 import RedlockIO
+import RedlockPlatform
 import RedlockRedis
 
 /// Deletes old fencing counters on one node, step by step, for `redlock admin forget-counters`.
@@ -51,12 +52,9 @@ struct CounterRemoval: Sendable {
 
     /// Removes counters from one node. Blocks the calling thread.
     ///
-    /// - Parameters:
-    ///   - pause: Sleeps between two steps for the given time. Returns false to stop the removal.
-    ///   - progress: Called after each step.
-    func run(
-        on address: NodeAddress, pause: (Nanoseconds) -> Bool, progress: (Report) -> Void
-    ) -> Report {
+    /// - Parameter progress: Called after each step.
+    func run(on address: NodeAddress, progress: (Report) -> Void) -> Report {
+        let pause = Nanoseconds.seconds(1) * Int64(Self.keysPerStep) / Int64(rate)
         var report = Report()
         do throws(ProbeFailure) {
             let (locations, missing) = try Location.all(of: address, keySpaces: keySpaces, until: deadline)
@@ -73,9 +71,7 @@ struct CounterRemoval: Sendable {
                     case .failure(let failure): report.failure = failure.reason
                     }
                     progress(report)
-                    if scan.cursor != nil, !pause(.seconds(1) * Int64(Self.keysPerStep) / Int64(rate)) {
-                        report.failure = "interrupted"
-                    }
+                    if scan.cursor != nil { _ = usleep(UInt32(pause.count / 1_000)) }
                 }
             }
         } catch {
