@@ -82,7 +82,7 @@ struct Diagnosis: Sendable {
     var summary: String {
         let silent = reports.count - voting
         let set = lists.map { list in
-            "\(list.count == 1 ? "1 node" : "\(list.count) nodes"), quorum \(Rules.quorum(of: list.count))"
+            "\(list.count.counting("node")), quorum \(Rules.quorum(of: list.count))"
         }.joined(separator: " | ")
         guard verdict != .noQuorum else {
             let few = voting == 0 ? "none can vote" : "only \(voting) can vote"
@@ -90,8 +90,7 @@ struct Diagnosis: Sendable {
         }
         // For a single node, omit the number of tolerated failures: it depends on the node's replicas.
         guard reports.count > 1 else { return set }
-        let tolerates =
-            "tolerates \(tolerates == 0 ? "no failure" : tolerates == 1 ? "1 failure" : "\(tolerates) failures")"
+        let tolerates = "tolerates \(tolerates == 0 ? "no failure" : tolerates.counting("failure"))"
         guard silent > 0 else { return "\(set): \(tolerates)" }
         let more = toleratesMore == 0 ? "no more" : "\(toleratesMore) more"
         return "\(set): \(tolerates); \(silent) cannot vote now, so it tolerates \(more)"

@@ -52,7 +52,7 @@ extension NodeFindings {
     static func topology(_ server: ServerReport, expected: Expectations) -> [Finding] {
         guard let topology = server.topology else { return [] }
         let entries = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
-        let kind = topology.shards.map { "a cluster of \($0) \($0 == 1 ? "shard" : "shards")" } ?? "a set of Sentinels"
+        let kind = topology.shards.map { "a cluster of \($0.counting("shard"))" } ?? "a set of Sentinels"
         let times = expected.policy.times
         let event = topology.shards == nil ? "a failover" : "a failover or a slot migration"
         var findings = [

@@ -40,6 +40,11 @@ extension Double {
     }
 }
 
+extension Int {
+    /// Returns the number, followed by a noun with a regular plural: `1 node`, `3 nodes`.
+    func counting(_ noun: String) -> String { self == 1 ? "1 \(noun)" : "\(self) \(noun)s" }
+}
+
 extension Int64 {
     /// The byte count as text in kB, MB or GB.
     var bytes: String {

@@ -143,7 +143,7 @@ struct EventLog: Sendable {
 extension EventLog {
     /// Prints the first line of verbose output: the parsed node list and the quorum.
     private func started(_ redlock: Redlock) {
-        let nodes = redlock.nodes.count == 1 ? "1 node" : "\(redlock.nodes.count) nodes"
+        let nodes = redlock.nodes.count.counting("node")
         note("\(nodes), quorum \(redlock.quorum): \(redlock.nodes.joined(separator: ", "))", event: "started") {
             $0.add("nodes", values: redlock.nodes)
             $0.add("quorum", value: redlock.quorum)
