@@ -67,9 +67,9 @@ enum BreakCommand {
             }
             if isStillHeld {
                 Console.complain("redlock break: too few nodes deleted the key; run `redlock doctor` for details")
+                return ExitCode.unavailable
             }
-            let isUnclear = after.contains { $0.state == .unclear }
-            if isStillHeld || isUnclear { return ExitCode.unavailable }
+            if after.contains(where: { $0.state == .unclear }) { return ExitCode.unavailable }
             return deleted > 0 ? 0 : ExitCode.free
         }
     }
