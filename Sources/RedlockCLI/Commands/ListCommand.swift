@@ -22,16 +22,14 @@ enum ListCommand {
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         guard arguments.operands.count <= 1 else { throw UsageError("expected at most one prefix") }
+        let prefix = arguments.operands.first ?? []
         return try await ReadOnlyClient.using(arguments) { client in
-            let found = try await client.search(
-                arguments.operands.first ?? [], limit: limit, within: client.searchTime, for: .ownLocksAndJobs)
+            let found = try await client.search(prefix, limit: limit, within: client.searchTime, for: .ownLocksAndJobs)
             let (count, unreadable) = try await show(found.names, by: client.redlock, asJSON: arguments.has("json"))
             for failure in found.failures { Console.complain("redlock list: \(failure)") }
             let reason = unreadable ?? (found.isCut ? "there are too many keys" : nil)
             guard reason != nil || !client.findsAll(on: found.searched) else {
-                if count == 0, Console.errorsAreWatched {
-                    explainEmptyList(of: client, under: arguments.operands.first)
-                }
+                if count == 0, Console.errorsAreWatched { explainEmptyList(of: client, under: prefix) }
                 return 0
             }
             Console.complain("redlock list: locks may be missing" + (reason.map { ": \($0); specify a prefix" } ?? ""))
@@ -41,8 +39,8 @@ enum ListCommand {
 
     /// Prints the prefix and the nodes that were searched. Without this message, a wrong prefix would look like an idle
     /// system.
-    private static func explainEmptyList(of client: ReadOnlyClient, under prefix: [UInt8]?) {
-        let start = client.redlock.configuration.keyPrefixBytes + (prefix ?? [])
+    private static func explainEmptyList(of client: ReadOnlyClient, under prefix: [UInt8]) {
+        let start = client.redlock.configuration.keyPrefixBytes + prefix
         let keys = start.isEmpty ? "" : " whose keys begin with '\(Resource(bytes: start))'"
         Console.complain(
             "redlock list: no held locks and no jobs\(keys) on \(client.redlock.nodes.joined(separator: ", "))")
