@@ -70,7 +70,7 @@ enum StatusCommand {
 
         /// Describes the runs of the resource's job; nil if there is nothing to report.
         private func runs(of status: LockStatus) -> String? {
-            guard let job = jobs[status.resource], job != nil else { return nil }
+            guard let found = jobs[status.resource], let job = found else { return nil }
             return job.lines.map { "'\(status.resource)' \($0)" }.joined(separator: "\n")
         }
 

@@ -6,19 +6,6 @@ import RedlockJobs
 // Formats the status of a job as text and as JSON. A nil status means that the resource has no job record.
 
 extension JobStatus? {
-    var lines: [String] {
-        guard let job = self else { return [] }
-        let lines = [
-            "running now:  \(job.running?.description ?? "no")",
-            job.interrupted.map { "interrupted:  \($0)" },
-            "last success: \(job.lastSuccess?.description ?? "never")",
-            "\(job.lastFailure?.isOutcomeUnknown == true ? "not recorded" : "last failure"): \(job.lastFailure?.description ?? "never")",
-            job.hasNoAttemptLeft ? "no attempts left for that run; use --rerun to try again" : nil,
-            job.lastSkipped.map { "last skipped: run \($0)" },
-        ]
-        return lines.compactMap { $0 }
-    }
-
     var json: JSONObject {
         var object = JSONObject()
         object.add("state", value: map { $0.running == nil ? "idle" : "running" } ?? "no_record")
@@ -32,6 +19,18 @@ extension JobStatus? {
 }
 
 extension JobStatus {
+    var lines: [String] {
+        let lines = [
+            "running now:  \(running?.description ?? "no")",
+            interrupted.map { "interrupted:  \($0)" },
+            "last success: \(lastSuccess?.description ?? "never")",
+            "\(lastFailure?.isOutcomeUnknown == true ? "not recorded" : "last failure"): \(lastFailure?.description ?? "never")",
+            hasNoAttemptLeft ? "no attempts left for that run; use --rerun to try again" : nil,
+            lastSkipped.map { "last skipped: run \($0)" },
+        ]
+        return lines.compactMap { $0 }
+    }
+
     fileprivate var hasNoAttemptLeft: Bool { latest == lastFailure && latest?.isLastAllowed == true }
 
     /// The job's latest outcome, worded to follow the job's name: "is running: …".
