@@ -37,17 +37,18 @@ extension LockStatus {
     fileprivate var page: String {
         // Only etcd has revisions.
         let hasRevisions = nodes.contains { $0.revision != nil }
+        func revisionColumn(_ cell: String) -> [String] { hasRevisions ? [cell] : [] }
         let rows = nodes.map { node -> [String] in
             if let failure = node.failure {
-                return [node.node, "-", "-", "-"] + (hasRevisions ? ["-"] : []) + [failure.text]
+                return [node.node, "-", "-", "-"] + revisionColumn("-") + [failure.text]
             }
             return [
                 node.node, node.owner == nil ? "-" : node.remaining.map(Self.seconds) ?? "no expiry",
                 node.fencingToken.map(String.init) ?? "-",
-            ] + (hasRevisions ? [node.revision.map(String.init) ?? "-"] : []) + node.owners.cells
+            ] + revisionColumn(node.revision.map(String.init) ?? "-") + node.owners.cells
         }
         let style: Console.Style = state == .held || state == .free ? .good : state == .unclear ? .bad : .warning
-        let header = ["node", "left", "fencing"] + (hasRevisions ? ["revision"] : []) + ["owner", "holder"]
+        let header = ["node", "left", "fencing"] + revisionColumn("revision") + ["owner", "holder"]
         let queue = waiters.enumerated().map { [String($0 + 1), $1.description] }
         return Columns.table(header: header, rows: rows) + "\n\n"
             + (queue.isEmpty ? "" : Columns.table(header: ["position", "waiter"], rows: queue) + "\n\n")
@@ -65,9 +66,9 @@ extension LockStatus {
         object.add("state", value: state.rawValue)
         object.add("exit_code", value: exitCode)
         owner?.add(to: &object)
-        if kind != .exclusive { object.add("kind", value: kind.rawValue) }
-        object.add("permits", value: permits)
         if kind != .exclusive {
+            object.add("kind", value: kind.rawValue)
+            object.add("permits", value: permits)
             object.add("holders", values: holders.map(\.json))
             object.add("holder_count", value: holderCount)
         }
