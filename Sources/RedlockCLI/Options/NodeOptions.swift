@@ -85,7 +85,6 @@ enum NodeOptions {
         if text.utf8.split(whereSeparator: { [0x09, 0x0a, 0x0d].contains($0) }).count > 1 { return true }
         if text.split(separator: "|").dropFirst().contains(where: { $0.contains("://") }) { return true }
         let parts = text.split(separator: ",", omittingEmptySubsequences: false)
-        guard parts.count > 1 else { return false }
         let host = text.split(separator: "@", omittingEmptySubsequences: false).last!
         let mayHaveComma = text.hasPrefix("unix:") || NodeAddress.hasMembers(text)
         return parts.dropFirst().contains { $0.contains("://") } || !mayHaveComma && host.contains(",")
