@@ -114,8 +114,8 @@ struct RunOptions: Sendable {
         let (resource, command) = try Self.resourceAndCommand(arguments.operands)
         self.resource = resource
         self.command = command
-        for other in ["shared", "permits", "at-least"] + OnceOptions.names
-        where resource.all.count > 1 && arguments.has(other) {
+        let needingOneResource = ["shared", "permits", "at-least"] + OnceOptions.names
+        if resource.all.count > 1, let other = needingOneResource.first(where: arguments.has) {
             throw UsageError("--\(other) cannot be combined with several resources; specify only one")
         }
         once = try OnceOptions(arguments)
@@ -154,11 +154,8 @@ struct RunOptions: Sendable {
                 throw UsageError("--\(other) cannot be combined with --\(mode): they require different kinds of lock")
             }
         }
-        guard arguments.has("forever") else {
-            return
-        }
-        for other in ["wait", "nonblock", "release-at-exit", "at-least"] + OnceOptions.names where arguments.has(other)
-        {
+        let excludedByForever = ["wait", "nonblock", "release-at-exit", "at-least"] + OnceOptions.names
+        if arguments.has("forever"), let other = excludedByForever.first(where: arguments.has) {
             throw UsageError("--\(other) cannot be combined with --forever, which always waits for the lock")
         }
     }
