@@ -208,8 +208,12 @@ extension Arguments {
 
     /// All values of an option, in command-line order.
     package func allBytes(_ name: String) -> [[UInt8]] {
-        precondition(declared.contains { $0.name == name }, "the option --\(name) is not declared")
+        requireDeclared(name)
         return found.filter { $0.name == name }.map(\.value)
+    }
+
+    private func requireDeclared(_ name: String) {
+        precondition(declared.contains { $0.name == name }, "the option --\(name) is not declared")
     }
 
     /// The option's value and its source; nil if the option is not given, or if the subcommand has no such option.
@@ -217,15 +221,20 @@ extension Arguments {
         found.last { $0.name == name }.map { SettingText($0.value, source: source(of: name)) }
     }
 
+    /// Parses the option's value as an integer; nil if the option is not given.
+    package func number(_ name: String, _ range: ClosedRange<Int>) throws(UsageError) -> Int? {
+        requireDeclared(name)
+        do { return try setting(name)?.number(in: range) } catch { throw UsageError(error.description) }
+    }
+
     package func number(_ name: String, _ range: ClosedRange<Int>, otherwise: Int) throws(UsageError) -> Int {
-        guard has(name) else { return otherwise }
-        do { return try setting(name)?.number(in: range) ?? otherwise } catch { throw UsageError(error.description) }
+        try number(name, range) ?? otherwise
     }
 
     /// Parses the option's value as a duration; nil if the option is not given. See ``SettingText/time(in:)`` for the
     /// syntax.
     package func time(_ name: String, _ range: ClosedRange<Duration>? = nil) throws(UsageError) -> Duration? {
-        guard has(name) else { return nil }
+        requireDeclared(name)
         do { return try setting(name)?.time(in: range) } catch { throw UsageError(error.description) }
     }
 

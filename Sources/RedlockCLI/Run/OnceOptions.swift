@@ -67,9 +67,7 @@ struct OnceOptions: Sendable {
         isRerun = arguments.has("rerun")
         succeedsIfSkipped = arguments.has("once-ok")
         limitsWait = ["wait", "nonblock"].contains(where: arguments.has)
-        if arguments.has("attempts") {
-            policy.attempts = try arguments.number("attempts", JobPolicy.attemptLimits, otherwise: 1)
-        }
+        policy.attempts = try arguments.number("attempts", JobPolicy.attemptLimits)
         policy.retryDelay = try arguments.time("retry-delay", JobPolicy.delayLimits) ?? policy.retryDelay
         policy.startingDeadline = try arguments.time("starting-deadline", JobPolicy.timeLimits)
     }

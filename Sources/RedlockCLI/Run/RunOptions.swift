@@ -136,9 +136,8 @@ struct RunOptions: Sendable {
 
     /// Parses `--shared` and `--permits`. Returns nil for an exclusive lock.
     private static func sharing(_ arguments: Arguments) throws(UsageError) -> LockKind<Lease>? {
-        guard arguments.has("permits") else { return arguments.has("shared") ? .shared : nil }
-        let count = try arguments.number("permits", LockKind<Lease>.permits, otherwise: 1)
-        return .permit(of: count)
+        if let count = try arguments.number("permits", LockKind<Lease>.permits) { return .permit(of: count) }
+        return arguments.has("shared") ? .shared : nil
     }
 
     /// Throws if mutually exclusive options are combined.
