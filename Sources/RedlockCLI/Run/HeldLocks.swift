@@ -55,12 +55,10 @@ struct HeldLocks: Sendable {
 
     /// Percent-encodes all bytes except ASCII letters, digits and `-._:/[]`.
     private static func escaped(_ bytes: [UInt8]) -> String {
-        let plain = Set("-._:/[]".utf8)
+        let plain = Set("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._:/[]".utf8)
         return bytes.reduce(into: "") { text, byte in
-            let scalar = Unicode.Scalar(byte)
-            if plain.contains(byte) || scalar.isASCII && scalar.properties.isAlphabetic || (0x30...0x39).contains(byte)
-            {
-                text.unicodeScalars.append(scalar)
+            if plain.contains(byte) {
+                text.unicodeScalars.append(Unicode.Scalar(byte))
             } else {
                 text += "%" + (byte < 0x10 ? "0" : "") + String(byte, radix: 16)
             }
