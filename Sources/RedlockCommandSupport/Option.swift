@@ -60,7 +60,7 @@ package struct Option: Sendable {
     ///
     /// - Parameter replacement: The advice at the end of the error message, such as "use --time-limit".
     package static func missing(_ name: String, short: Character? = nil, replacement: String) -> Option {
-        Option(name, short: short, value: nil, help: "", replacement: replacement)
+        Option(name, short: short, value: nil, help: "", replacement: replacement).hidden()
     }
 
     private init(_ name: String, short: Character?, value: Value?, help: String, replacement: String?) {

@@ -26,8 +26,8 @@ package struct Subcommand: Sendable {
         self.name = name
         self.operands = operands
         self.summary = summary
-        self.options = options.filter { $0.replacement == nil && !$0.isHidden } + [.help]
-        unlisted = options.filter { $0.replacement != nil || $0.isHidden }
+        self.options = options.filter { !$0.isHidden } + [.help]
+        unlisted = options.filter(\.isHidden)
         self.order = order
         self.choices = choices
         self.notes = notes
