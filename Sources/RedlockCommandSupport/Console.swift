@@ -47,7 +47,7 @@ package enum Console {
     package static let errorsAreWatched = isatty(STDERR_FILENO) == 1
 
     /// Whether standard output is a terminal with cursor control.
-    package static let outputIsScreen = isatty(STDOUT_FILENO) == 1 && variable("TERM") != "dumb"
+    package static let outputIsScreen = isScreen(.output)
 
     /// Lets `signals` terminate the program while a write hangs because nobody reads the output. From now on, each
     /// write temporarily removes these signals from the signal mask.
@@ -66,9 +66,11 @@ package enum Console {
         environmentVariable(name) ?? ""
     }
 
-    private static func showsColours(_ stream: Stream) -> Bool {
-        isatty(stream.descriptor) == 1 && variable("NO_COLOR").isEmpty && variable("TERM") != "dumb"
+    private static func isScreen(_ stream: Stream) -> Bool {
+        isatty(stream.descriptor) == 1 && variable("TERM") != "dumb"
     }
+
+    private static func showsColours(_ stream: Stream) -> Bool { isScreen(stream) && variable("NO_COLOR").isEmpty }
 }
 
 // MARK: - Queues
@@ -112,11 +114,16 @@ extension Console {
             queue.add(text, isLast: isLast)
             return
         }
-        var before = sigset_t()
-        if var signals = interrupting.withLock({ $0 }) { unsafe pthread_sigmask(SIG_UNBLOCK, &signals, &before) }
-        let problem = writeBlocking([UInt8](text.utf8), to: stream.descriptor)
-        if interrupting.withLock({ $0 != nil }) { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
+        let problem = writeInterruptibly([UInt8](text.utf8), to: stream.descriptor)
         if stream == .output { outputProblem.withLock { $0 = $0 ?? problem } }
+    }
+
+    private static func writeInterruptibly(_ bytes: [UInt8], to descriptor: Int32) -> WriteProblem? {
+        guard var signals = interrupting.withLock({ $0 }) else { return writeBlocking(bytes, to: descriptor) }
+        var before = sigset_t()
+        unsafe pthread_sigmask(SIG_UNBLOCK, &signals, &before)
+        defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
+        return writeBlocking(bytes, to: descriptor)
     }
 }
 
