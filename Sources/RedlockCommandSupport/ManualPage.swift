@@ -32,8 +32,10 @@ struct ManualPage {
         text += ".TP\n\\fB\(Self.escaped(word))\\fR\n" + Self.filled(explanation)
     }
 
-    /// Appends preformatted text, whose line breaks and spaces are preserved.
-    mutating func verbatim(_ words: String) {
+    /// Appends the section NOTES, unless `words` is empty. Line breaks and spaces are preserved.
+    mutating func notes(_ words: String) {
+        guard !words.isEmpty else { return }
+        section("NOTES")
         let lines = words.split(separator: "\n", omittingEmptySubsequences: false).map { Self.line(String($0)) }
         text += ".nf\n" + lines.joined(separator: "\n") + "\n.fi\n"
     }

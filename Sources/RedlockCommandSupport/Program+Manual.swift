@@ -34,10 +34,7 @@ extension Program {
         page.paragraph("\(name) SUBCOMMAND [options] [...]")
         page.section("SUBCOMMANDS")
         for subcommand in all { page.entry("\(pageName(subcommand))(1)", explanation: subcommand.summary) }
-        if !notes.isEmpty {
-            page.section("NOTES")
-            page.verbatim(notes)
-        }
+        page.notes(notes)
         return page.text
     }
 
@@ -50,10 +47,7 @@ extension Program {
         page.paragraph(subcommand.sentence)
         page.section("OPTIONS")
         for option in subcommand.options { page.entry(option.label, explanation: option.explanation) }
-        if !subcommand.notes.isEmpty {
-            page.section("NOTES")
-            page.verbatim(subcommand.notes)
-        }
+        page.notes(subcommand.notes)
         page.section("SEE ALSO")
         page.paragraph("\(name)(1)")
         return page.text
