@@ -47,7 +47,5 @@ extension Program {
         }
     }
 
-    private func fishQuoted(_ text: String) -> String {
-        "'" + text.reduce(into: "") { $0 += "\\'".contains($1) ? "\\\($1)" : String($1) } + "'"
-    }
+    private func fishQuoted(_ text: String) -> String { "'" + text.escaping("\\'") + "'" }
 }

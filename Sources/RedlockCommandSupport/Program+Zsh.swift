@@ -67,7 +67,5 @@ extension Program {
     }
 
     /// Escapes brackets and colons, which are special characters for zsh's `_arguments`.
-    private func escaped(_ text: String) -> String {
-        text.reduce(into: "") { $0 += "[]:".contains($1) ? "\\\($1)" : String($1) }
-    }
+    private func escaped(_ text: String) -> String { text.escaping("[]:") }
 }
