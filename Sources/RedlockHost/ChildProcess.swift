@@ -43,9 +43,9 @@ package final class ChildProcess: Sendable {
         package var environment: [[UInt8]] = []
         /// The names of environment variables that the child does not inherit.
         package var withoutVariables: [String] = []
-        /// The child's initial signal state. If nil, the child blocks no signals, and ignores those that this process
-        /// ignores.
-        package var signals: SignalState?
+        /// The child's initial signal state. By default, the child blocks no signals, and ignores those that this
+        /// process ignores.
+        package var signals = SignalState()
         /// The parent-death signal, which the child receives when the *thread* that started it exits; nil for none. The
         /// signal is not sent to the child's own children, or to a child that has changed its user ID.
         package var deathSignal: Int32?
@@ -70,16 +70,14 @@ package final class ChildProcess: Sendable {
             unsafe words.free()
             unsafe variables.free()
         }
-        var none = sigset_t()
-        unsafe sigemptyset(&none)
         let streams = (conditions.input.number, conditions.output.number, conditions.errors.number)
         var id: pid_t = 0
         let status = unsafe (conditions.withheld + [-1]).withUnsafeBufferPointer { withheld in
             var how = unsafe cprocess_start(
                 arguments: words.pointers, environment: variables.pointers, descriptors: streams,
                 withheld: withheld.baseAddress, own_session: conditions.family == .ownSession ? 1 : 0,
-                mask: conditions.signals?.blocked ?? none, ignored: conditions.signals?.ignored ?? none,
-                defaults: conditions.signals?.defaults ?? none, death_signal: conditions.deathSignal ?? 0)
+                mask: conditions.signals.blocked, ignored: conditions.signals.ignored,
+                defaults: conditions.signals.defaults, death_signal: conditions.deathSignal ?? 0)
             return unsafe cprocess_start(&how, &id)
         }
         guard status == 0 else { throw SpawnError(program: arguments[0], number: status) }

@@ -9,6 +9,14 @@ package struct SignalState: Sendable {
     /// The signals that are not ignored: they have the default action or a handler.
     package private(set) var defaults = sigset_t()
 
+    /// Creates a state with three empty sets. A child that starts with it blocks no signals, and ignores those that
+    /// this process ignores.
+    init() {
+        unsafe sigemptyset(&blocked)
+        unsafe sigemptyset(&ignored)
+        unsafe sigemptyset(&defaults)
+    }
+
     /// The current state of this thread and process.
     package static var current: SignalState {
         var state = SignalState()
