@@ -22,6 +22,8 @@ package final class ChildProcess: Sendable {
         /// The stream is inherited from this process, even if it is closed.
         case inherited
 
+        fileprivate init(_ descriptor: Int32?) { self = descriptor.map { .descriptor($0) } ?? .null }
+
         fileprivate var number: Int32 {
             switch self {
             case .null: Int32(cprocess_nothing)
@@ -95,9 +97,9 @@ package final class ChildProcess: Sendable {
     ) throws(SpawnError) {
         var conditions = Conditions()
         conditions.family = family
-        conditions.input = input.map { .descriptor($0) } ?? .null
-        conditions.output = output.map { .descriptor($0) } ?? .null
-        conditions.errors = errors.map { .descriptor($0) } ?? .null
+        conditions.input = Stream(input)
+        conditions.output = Stream(output)
+        conditions.errors = Stream(errors)
         try self.init(arguments.map { [UInt8]($0.utf8) }, conditions: conditions)
     }
 
