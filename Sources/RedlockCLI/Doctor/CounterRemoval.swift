@@ -75,7 +75,7 @@ struct CounterRemoval: Sendable {
                 }
             }
         } catch {
-            report.failure = NodeFindings.unreachable(error, expected: Expectations()).seen
+            report.failure = NodeFindings.unreachable(error, timeout: Self.stepTimeout).seen
         }
         return report
     }

@@ -6,11 +6,11 @@ extension NodeFindings {
     private static let noVote = "Its vote does not count."
 
     /// Returns the finding for a node that could not be queried, with advice for the specific failure.
-    static func unreachable(_ failure: ProbeFailure, expected: Expectations) -> Finding {
+    static func unreachable(_ failure: ProbeFailure, timeout: Nanoseconds) -> Finding {
         func finding(_ code: Finding.Code, _ seen: String, _ change: String, _ risk: String = noVote) -> Finding {
             Finding(.problem, code: code, seen: seen, risk: risk, change: change, costsVote: true)
         }
-        let time = expected.timeout.text
+        let time = timeout.text
         switch failure {
         case .connection(.name(let text)):
             return finding(

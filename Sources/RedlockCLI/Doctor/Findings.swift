@@ -7,7 +7,7 @@ enum NodeFindings {
         var findings: [Finding]
         switch report.outcome {
         case .failure(let failure):
-            findings = [unreachable(failure, expected: expected)]
+            findings = [unreachable(failure, timeout: expected.timeout)]
         case .success(let server) where server.store != .redis:
             findings = store(server, expected: expected)
         case .success(let server):

@@ -155,9 +155,7 @@ struct KeySearch: Sendable {
                 }
             }
         } catch {
-            var expected = Expectations()
-            expected.timeout = stepTimeout
-            result.failure = NodeFindings.unreachable(error, expected: expected).seen
+            result.failure = NodeFindings.unreachable(error, timeout: stepTimeout).seen
         }
         return result
     }

@@ -23,6 +23,13 @@ struct ForgetCountersTests {
             "$RUN --key-prefix '{app}:' --fencing r -- printenv REDLOCK_FENCING_TOKEN", saying: "4000000000000001")
     }
 
+    @Test("The message about a server that hangs names the time that was waited", .slowInCI("it waits for 10 s"))
+    func hangingServer() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.nodes[0].pause()
+        try await cluster.expect("! $R admin forget-counters --older-than 30d", saying: "within 10 s")
+    }
+
     @Test("forget-counters deletes old counters on each node, and the next token is higher on any clock")
     func forgetting() async throws {
         let cluster = try await startCluster(nodes: 3)

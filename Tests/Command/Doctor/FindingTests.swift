@@ -272,7 +272,7 @@ struct FindingTests {
             (.speaksTLS, .tlsNeeded),
         ])
     func unreachable(_ failure: ProbeFailure, _ code: Finding.Code) {
-        let finding = NodeFindings.unreachable(failure, expected: Expectations())
+        let finding = NodeFindings.unreachable(failure, timeout: Expectations().timeout)
         #expect(finding.code == code)
         #expect(finding.costsVote && finding.severity == .problem)
     }
