@@ -389,7 +389,7 @@ extension Redlock {
     /// waits until it expires.
     ///
     /// The function waits until all leases have ended. It then waits up to 3 s for the nodes to confirm the releases.
-    /// Retries can add 5 s for a release (13 s on SQL servers), or one TTL for storing a run's success or a minimum
+    /// Retries can add 5 s for a release (13 s on SQL and etcd), or one TTL for storing a run's success or a minimum
     /// hold. A call from inside a body only starts the shutdown, and returns at once.
     ///
     /// If you never call this function, the client shuts down in the background once it and its leases are deallocated.

@@ -53,7 +53,7 @@ extension Redlock.Event.Kind {
     /// A connection to a node was established.
     package static let nodeConnected = Self(rawValue: "nodeConnected")
     /// A slow node answers in time again. With the defaults, the node must first go without a late reply for
-    /// 5 s (on SQL servers, 13 s).
+    /// 5 s (on SQL and etcd, 13 s).
     package static let nodeResponsive = Self(rawValue: "nodeResponsive")
     /// A node is unavailable: its connection closed, or the first connection failed. The client tries again
     /// after `retryIn`. During one outage, the event repeats only if the kind of problem changes.

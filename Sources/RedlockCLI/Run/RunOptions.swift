@@ -63,7 +63,7 @@ struct RunOptions: Sendable {
             Option(
                 "grace", value: .text("TIME"),
                 help:
-                    "time from SIGTERM to SIGKILL after the lock is lost (a tenth of --ttl or --max-hold, whichever is shorter)"
+                    "longest time from SIGTERM to SIGKILL after the lock is lost (a tenth of --ttl or --max-hold, whichever is shorter)"
             ),
             Option("signal-all", help: "forward SIGTERM and SIGINT to all descendants"),
             Option("release-at-exit", help: "release when COMMAND exits, even if descendants remain"),
