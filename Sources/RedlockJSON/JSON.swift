@@ -49,10 +49,10 @@ extension JSON: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral, Express
 
 extension JSON {
     /// The value on one line, with spaces after commas and colons.
-    package var text: String { formatted(indent: nil, separators: .spaced) }
+    package var text: String { formatted(separators: .spaced) }
 
     /// The value on one line, without spaces.
-    package var compact: String { formatted(indent: nil, separators: .compact) }
+    package var compact: String { formatted(separators: .compact) }
 
     /// The ``compact`` form with all non-ASCII characters escaped.
     package var ascii: String {
@@ -67,9 +67,6 @@ extension JSON {
 
     private static func escape(_ unit: UInt16) -> String { "\\u" + ("000" + String(unit, radix: 16)).suffix(4) }
 
-    /// The value pretty-printed with an indent of two spaces. An array or object that fits on one line is not split.
-    package var pretty: String { formatted(indent: 0, separators: .spaced) + "\n" }
-
     private struct Separators {
         static let spaced = Separators(element: ", ", key: ": ")
         static let compact = Separators(element: ",", key: ":")
@@ -78,34 +75,22 @@ extension JSON {
         let key: String
     }
 
-    private func formatted(indent: Int?, separators: Separators) -> String {
+    private func formatted(separators: Separators) -> String {
         switch self {
-        case .null: "null"
-        case .bool(let value): String(value)
-        case .number(let value): String(value)
-        case .decimal(let value): String(value)
-        case .string(let value): JSON.quoted(value)
+        case .null: return "null"
+        case .bool(let value): return String(value)
+        case .number(let value): return String(value)
+        case .decimal(let value): return String(value)
+        case .string(let value): return JSON.quoted(value)
         case .array(let elements):
-            JSON.list(elements, open: "[", close: "]", indent: indent, separators: separators) { element, indent in
-                element.formatted(indent: indent, separators: separators)
-            }
+            let texts = elements.map { $0.formatted(separators: separators) }
+            return "[" + texts.joined(separator: separators.element) + "]"
         case .object(let members):
-            JSON.list(members, open: "{", close: "}", indent: indent, separators: separators) { member, indent in
-                let value = member.value.formatted(indent: indent, separators: separators)
-                return JSON.quoted(member.key) + separators.key + value
+            let texts = members.map { member in
+                JSON.quoted(member.key) + separators.key + member.value.formatted(separators: separators)
             }
+            return "{" + texts.joined(separator: separators.element) + "}"
         }
-    }
-
-    private static func list<Element>(
-        _ elements: [Element], open: String, close: String, indent: Int?, separators: Separators,
-        format: (Element, _ indent: Int?) -> String
-    ) -> String {
-        let line = open + elements.map { format($0, nil) }.joined(separator: separators.element) + close
-        guard let indent, line.utf8.count > 100 else { return line }
-        let margin = String(repeating: " ", count: indent)
-        let lines = elements.map { "\(margin)  \(format($0, indent + 2))" }.joined(separator: ",\n")
-        return "\(open)\n\(lines)\n\(margin)\(close)"
     }
 
     private static func quoted(_ string: String) -> String {
