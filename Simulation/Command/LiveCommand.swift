@@ -2,6 +2,7 @@ import RedlockCommandSupport
 import RedlockHost
 import RedlockLive
 import RedlockPlatform
+import RedlockServers
 import RedlockSimulation
 
 /// `live`: runs a fault schedule on real servers and real client processes.

@@ -1,4 +1,5 @@
 internal import RedlockPlatform
+internal import RedlockServers
 internal import RedlockSimulation
 
 /// Runs ``Rule``s against one lock library.

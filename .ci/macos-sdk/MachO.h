@@ -1,1 +1,0 @@
-#include <mach-o/dyld.h>
