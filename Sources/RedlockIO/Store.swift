@@ -11,14 +11,7 @@ package enum Store: Hashable, Sendable, CaseIterable {
 
     package var name: String { capabilities.store }
 
-    package var capabilities: Capabilities {
-        switch self {
-        case .redis: .redis
-        case .postgreSQL: .postgreSQL
-        case .mariaDB: .mariaDB
-        case .etcd: .etcd
-        }
-    }
+    package var capabilities: Capabilities { details.capabilities }
 
     /// Whether this build includes support for the store.
     package var isBuilt: Bool {
@@ -55,8 +48,9 @@ package enum Store: Hashable, Sendable, CaseIterable {
 
     package var scheme: String { details.scheme }
 
-    /// How a store appears in a URL, and what a build needs to support it.
+    /// What a store can do, how it appears in a URL, and what a build needs to support it.
     private struct Details {
+        let capabilities: Capabilities
         let scheme: String
         let defaultPort: UInt16
         let trait: String
@@ -66,13 +60,21 @@ package enum Store: Hashable, Sendable, CaseIterable {
     private var details: Details {
         switch self {
         case .redis:
-            Details(scheme: "redis", defaultPort: NodeAddress.defaultPort, trait: "", debianPackage: "libhiredis-dev")
+            Details(
+                capabilities: .redis, scheme: "redis", defaultPort: NodeAddress.defaultPort, trait: "",
+                debianPackage: "libhiredis-dev")
         case .postgreSQL:
-            Details(scheme: "postgres", defaultPort: 5_432, trait: "PostgreSQL", debianPackage: "libpq-dev")
+            Details(
+                capabilities: .postgreSQL, scheme: "postgres", defaultPort: 5_432, trait: "PostgreSQL",
+                debianPackage: "libpq-dev")
         case .mariaDB:
-            Details(scheme: "mysql", defaultPort: 3_306, trait: "MySQL", debianPackage: "libmariadb-dev")
+            Details(
+                capabilities: .mariaDB, scheme: "mysql", defaultPort: 3_306, trait: "MySQL",
+                debianPackage: "libmariadb-dev")
         case .etcd:
-            Details(scheme: "etcd", defaultPort: 2_379, trait: "Etcd", debianPackage: "libcurl4-openssl-dev")
+            Details(
+                capabilities: .etcd, scheme: "etcd", defaultPort: 2_379, trait: "Etcd",
+                debianPackage: "libcurl4-openssl-dev")
         }
     }
 }
