@@ -205,11 +205,10 @@ extension HTTPClient {
             sockets.removeValue(forKey: socket)?.close(discardUnsent: discardsUnsent)
             return
         }
-        let interest: EventLoop.Interest = events & CURL_POLL_OUT == 0 ? .read : .readAndWrite
-        if let known = sockets[socket] { return known.change(to: interest) }
+        let writes = events & CURL_POLL_OUT != 0
+        if let known = sockets[socket] { return known.change(writes: writes) }
         // If the socket cannot be registered with the event loop, the request stalls until the node timeout.
-        sockets[socket] = try? ForeignSocket(socket, interest: interest, loop: loop) { [unowned self] in act(on: socket)
-        }
+        sockets[socket] = try? ForeignSocket(socket, writes: writes, loop: loop) { [unowned self] in act(on: socket) }
     }
 
     private func wake(after milliseconds: Int64) {

@@ -10,11 +10,6 @@ internal import RedlockPlatform
 /// The sockets are watched by a `Poller` instead of Dispatch: on Linux, a Dispatch source loses events or corrupts
 /// memory when the peer of its socket hangs up (swift-corelibs-libdispatch #949 and #833).
 @safe package final class EventLoop: @unchecked Sendable {
-    package enum Interest {
-        case read
-        case readAndWrite
-    }
-
     /// Identifies a socket's registration with the loop. IDs are never reused, so an event that arrives after its
     /// socket was closed is ignored.
     package struct WatchID: Hashable {
@@ -212,13 +207,15 @@ extension EventLoop {
 
     /// Watches a socket until ``unwatch(_:)``. The handler should try to read on every call. `writable` is true if the
     /// socket is writable or has failed.
+    ///
+    /// - Parameter writes: Whether the handler is also called when the socket is writable.
     package func watch(
-        _ descriptor: Int32, interest: Interest, handler: @escaping (_ writable: Bool) -> Void
+        _ descriptor: Int32, writes: Bool, handler: @escaping (_ writable: Bool) -> Void
     ) throws(SystemError) -> WatchID {
         preconditionOnLoop()
         lastWatch += 1
         watches[lastWatch] = Registration(descriptor: descriptor, handler: handler)
-        guard poller.add(descriptor, as: lastWatch, writes: interest == .readAndWrite) else {
+        guard poller.add(descriptor, as: lastWatch, writes: writes) else {
             let error = SystemError(description: "cannot watch a socket: \(describeError(errno))")
             watches.removeValue(forKey: lastWatch)
             throw error
@@ -226,9 +223,10 @@ extension EventLoop {
         return WatchID(number: lastWatch)
     }
 
-    package func change(_ watch: WatchID, to interest: Interest) {
+    /// Sets whether the handler is also called when the socket is writable.
+    package func change(_ watch: WatchID, writes: Bool) {
         guard let descriptor = watches[watch.number]?.descriptor else { return }
-        let isChanged = poller.change(descriptor, as: watch.number, writes: interest == .readAndWrite)
+        let isChanged = poller.change(descriptor, as: watch.number, writes: writes)
         precondition(isChanged, "cannot change a socket watch: \(describeError(errno))")
     }
 

@@ -9,23 +9,22 @@ package final class ForeignSocket {
     private let loop: EventLoop
     private let descriptor: Int32
     private var watch: EventLoop.WatchID?
-    private var interest: EventLoop.Interest
+    private var writes: Bool
 
     /// Duplicates the library's descriptor, and starts watching the duplicate.
     ///
-    /// - Parameter handler: Called when the socket is readable, has failed, or is writable while `interest` includes
-    ///   writing.
+    /// - Parameter handler: Called when the socket is readable, has failed, or is writable while `writes` is true.
     package init(
-        _ socket: Int32, interest: EventLoop.Interest, loop: EventLoop, handler: @escaping () -> Void
+        _ socket: Int32, writes: Bool, loop: EventLoop, handler: @escaping () -> Void
     ) throws(EventLoop.SystemError) {
         self.loop = loop
-        self.interest = interest
+        self.writes = writes
         descriptor = fcntl(socket, F_DUPFD_CLOEXEC, 0)
         guard descriptor >= 0 else {
             throw EventLoop.SystemError(description: "cannot duplicate a file descriptor: \(describeError(errno))")
         }
         do throws(EventLoop.SystemError) {
-            watch = try loop.watch(descriptor, interest: interest) { _ in handler() }
+            watch = try loop.watch(descriptor, writes: writes) { _ in handler() }
         } catch {
             _ = RedlockPlatform.close(descriptor)
             throw error
@@ -36,10 +35,10 @@ package final class ForeignSocket {
         precondition(watch == nil, "a socket must be closed before it is released")
     }
 
-    package func change(to interest: EventLoop.Interest) {
-        guard interest != self.interest, let watch else { return }
-        self.interest = interest
-        loop.change(watch, to: interest)
+    package func change(writes: Bool) {
+        guard writes != self.writes, let watch else { return }
+        self.writes = writes
+        loop.change(watch, writes: writes)
     }
 
     /// Shuts down the socket for writing. The kernel still sends the bytes that it has buffered.

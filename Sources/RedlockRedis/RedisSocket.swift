@@ -135,7 +135,7 @@ final class RedisSocket {
         } else if sent >= 0 || errno == EAGAIN || errno == EINTR {
             bytes.removeFirst(max(0, sent))
             waitsToWrite = true
-            if let watch { loop.change(watch, to: .readAndWrite) }
+            if let watch { loop.change(watch, writes: true) }
         } else {
             return errno
         }
@@ -155,7 +155,7 @@ extension RedisSocket {
     private func dialNextAddress() {
         guard let socket = race.startNext() else { return race.sockets.isEmpty ? end(race.error) : () }
         do throws(EventLoop.SystemError) {
-            raceWatches[socket] = try loop.watch(socket, interest: .readAndWrite) { [self] isWritable in
+            raceWatches[socket] = try loop.watch(socket, writes: true) { [self] isWritable in
                 if isWritable { finishDialling(socket) }
             }
         } catch {
@@ -181,7 +181,7 @@ extension RedisSocket {
         descriptor = socket
         order.recordConnection(to: SocketAddress(peerOf: socket))
         do throws(EventLoop.SystemError) {
-            watch = try loop.watch(socket, interest: .read) { [self] in handleReadiness(writable: $0) }
+            watch = try loop.watch(socket, writes: false) { [self] in handleReadiness(writable: $0) }
         } catch {
             return end(error.description)
         }
@@ -218,7 +218,7 @@ extension RedisSocket {
     private func handleReadiness(writable: Bool) {
         if writable, waitsToWrite {
             waitsToWrite = false
-            if let watch { loop.change(watch, to: .read) }
+            if let watch { loop.change(watch, writes: false) }
             send()
         }
         read()

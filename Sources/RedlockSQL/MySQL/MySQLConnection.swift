@@ -105,7 +105,7 @@ extension MySQLConnection {
         // silent server, and stop the event loop.
         _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
         do throws(EventLoop.SystemError) {
-            socket = try ForeignSocket(descriptor, interest: .read, loop: loop) { [self] in handleReadiness() }
+            socket = try ForeignSocket(descriptor, writes: false, loop: loop) { [self] in handleReadiness() }
         } catch {
             return end(error.description, kind: .unreachable)
         }
@@ -159,14 +159,14 @@ extension MySQLConnection {
             let outcome = unsafe proceed(with: call, isStart: isStart, connection: handle.pointer)
             guard outcome.status == 0 else {
                 waited = outcome.status & (MYSQL_WAIT_READ | MYSQL_WAIT_WRITE)
-                socket?.change(to: outcome.status & MYSQL_WAIT_WRITE != 0 ? .readAndWrite : .read)
+                socket?.change(writes: outcome.status & MYSQL_WAIT_WRITE != 0)
                 return
             }
             guard !outcome.hasFailed else { return fail(handle.message) }
             self.call = unsafe next(after: call, connection: handle.pointer)
             isStart = true
         }
-        socket?.change(to: .read)
+        socket?.change(writes: false)
         finish()
     }
 

@@ -98,7 +98,7 @@ extension PostgreSQLConnection {
         phase = .discovering
         self.handle = handle
         do throws(EventLoop.SystemError) {
-            socket = try ForeignSocket(unsafe libpq.PQsocket(connection), interest: .read, loop: loop) { [self] in
+            socket = try ForeignSocket(unsafe libpq.PQsocket(connection), writes: false, loop: loop) { [self] in
                 handleReadiness()
             }
         } catch {
@@ -208,7 +208,7 @@ extension PostgreSQLConnection {
     private func flush() {
         let status = unsafe libpq.PQflush(connection)
         guard status >= 0 else { return endWithLastError() }
-        socket?.change(to: status == 0 ? .read : .readAndWrite)
+        socket?.change(writes: status != 0)
     }
 
     private func handleReadiness() {

@@ -66,13 +66,13 @@ struct EventLoopTests {
         try await loop.evaluate {
             var byte: UInt8 = 0
             watches.append(
-                try loop.watch(early[0], interest: .read) { _ in
+                try loop.watch(early[0], writes: false) { _ in
                     _ = unsafe read(early[0], &byte, 1)
                     // The process is paused here, and a reply arrives.
                     _ = unsafe write(late[1], &byte, 1)
                 })
             watches.append(
-                try loop.watch(late[0], interest: .read) { _ in
+                try loop.watch(late[0], writes: false) { _ in
                     _ = unsafe read(late[0], &byte, 1)
                     order.withLock { $0.append("reply") }
                 })
