@@ -28,11 +28,11 @@ final class EtcdSession {
         user = address.user
         password = address.password
         guard case .tcp(let host, let port) = member else { preconditionFailure("etcd has no Unix socket") }
-        func written(_ host: String) -> String { host.contains(":") ? "[\(host)]" : host }
-        let name = written(address.tls?.serverName ?? host)
+        let named = NodeAddress.Endpoint.tcp(host: address.tls?.serverName ?? host, port: port)
+        let dialled = NodeAddress.Endpoint.tcp(host: numericHost ?? host, port: port)
         server = HTTPClient.Server(
-            url: "\(address.tls == nil ? "http" : "https")://\(name):\(port)",
-            connectTo: "::\(written(numericHost ?? host)):\(port)", tls: address.tls,
+            url: "\(address.tls == nil ? "http" : "https")://\(named)",
+            connectTo: "::\(dialled)", tls: address.tls,
             certificates: try? address.tls.map(Certificates.cache.latest))
     }
 
