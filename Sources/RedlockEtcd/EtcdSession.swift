@@ -168,4 +168,19 @@ final class EtcdSession {
         if let id { requests.insert(id) }
     }
 }
+
+extension EtcdSession {
+    /// Collects the warnings that only `redlock doctor` needs. Checks for which this user lacks permission are skipped.
+    func askForRemarks(revision: Int64, _ done: @escaping ([ServerInfo.Remark]) -> Void) {
+        ask("/v3/maintenance/status", request: .object([])) { [self] answer in
+            let status = (try? answer.get().value) ?? .null
+            guard revision > EtcdCluster.revisionsBeforeCompaction else {
+                return done(EtcdCluster.remarks(status: status, hasAllHistory: false))
+            }
+            ask("/v3/kv/range", request: EtcdRequest.firstRevision(of: EtcdKeys.marker)) { answer in
+                done(EtcdCluster.remarks(status: status, hasAllHistory: (try? answer.get()) != nil))
+            }
+        }
+    }
+}
 #endif

@@ -1,9 +1,6 @@
 package import RedlockCore
 package import RedlockIO
-
-#if PostgreSQL || MySQL
 internal import RedlockPlatform
-#endif
 
 /// The transport for nodes that are SQL servers.
 package final class SQLTransport: Transport {
