@@ -47,6 +47,24 @@ final class BlockingEtcdClient: @unchecked Sendable {
         try answer { self.session?.ask(path, request: request, self.finish) }
     }
 
+    /// Passes the pairs whose keys have this prefix to `receive`, page by page. Stops early if `receive` returns false.
+    ///
+    /// - Returns: Whether `receive` accepted all pages.
+    @discardableResult
+    func scan(
+        prefix: [UInt8], pageKeys: Int, receive: ([EtcdPair]) throws(EtcdFailure) -> Bool
+    ) throws(EtcdFailure) -> Bool {
+        var start = prefix
+        let end = EtcdKeys.end(of: prefix)
+        while true {
+            let page = try ask("/v3/kv/range", request: EtcdRequest.range(start, to: end, limit: pageKeys)).value
+            let pairs = page.elements(of: "kvs").compactMap { EtcdPair($0) }
+            guard try receive(pairs) else { return false }
+            guard pairs.count == pageKeys, let last = pairs.last else { return true }
+            start = last.key + [0]
+        }
+    }
+
     private func finish(_ answer: EtcdSession.Answer) { answers.update { $0.append(answer) } }
 
     private func answer(

@@ -51,18 +51,12 @@ package enum EtcdCounters {
                 _ = try client.ask("/v3/kv/txn", request: raise)
             }
             report.lowWaterMark = max(lowWaterMark, horizon)
-            var start = EtcdKeys.counter(prefix)
-            let end = EtcdKeys.end(of: start)
-            while true {
-                let answer = try client.ask("/v3/kv/range", request: EtcdRequest.range(start, to: end, limit: page))
-                    .value
-                let pairs = answer.elements(of: "kvs").compactMap { EtcdPair($0) }
+            try client.scan(prefix: EtcdKeys.counter(prefix), pageKeys: page) { pairs throws(EtcdFailure) in
                 report.counters += pairs.count
                 let old = pairs.filter { !bound.lexicographicallyPrecedes($0.value) }
                 report.deleted += isDry ? old.count : try delete(old, client: client)
                 progress(report)
-                guard let last = pairs.last, pairs.count == page else { return report }
-                start = last.key + [0]
+                return true
             }
         } catch {
             report.failure = error.text

@@ -1,6 +1,5 @@
 #if Etcd
 package import RedlockIO
-internal import RedlockJSON
 
 /// Lists the locks and values of an etcd cluster, using blocking, read-only calls.
 package enum EtcdScan {
@@ -16,17 +15,10 @@ package enum EtcdScan {
             defer { client.end() }
             _ = try client.open()
             for folder in [EtcdKeys.locks, EtcdKeys.value([])] {
-                var start = folder + prefix
-                let end = EtcdKeys.end(of: start)
-                while true {
-                    let page = try client.ask(
-                        "/v3/kv/range", request: EtcdRequest.range(start, to: end, limit: pageKeys)
-                    ).value
-                    let keys = page.elements(of: "kvs").compactMap { EtcdPair($0)?.key }
-                    guard receive(keys.map { Array($0.dropFirst(folder.count)) }) else { return nil }
-                    guard keys.count == pageKeys, let last = keys.last else { break }
-                    start = last + [0]
+                let wantsMore = try client.scan(prefix: folder + prefix, pageKeys: pageKeys) { pairs in
+                    receive(pairs.map { Array($0.key.dropFirst(folder.count)) })
                 }
+                guard wantsMore else { break }
             }
             return nil
         } catch {
