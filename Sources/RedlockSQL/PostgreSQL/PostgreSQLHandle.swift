@@ -24,11 +24,12 @@ internal import RedlockCore
     {
         if let failure = libpqLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
         guard address.otherMembers.isEmpty else { return try PrimarySearch.connect(to: address, name: name) }
-        let hosts = try hosts(of: address, order: order)
+        guard case .tcp(let host, let port) = address.endpoint else { throw DialFailure("the host has no address") }
+        let hosts = try hosts(of: host, port: port, order: order)
         // After a timeout, retry with the remaining IP addresses. libpq itself tries the next address after a refused
         // connection, but not after a timeout.
         for first in hosts.indices {
-            let parameters = try parameters(for: address, hosts: hosts[first...], name: name)
+            let parameters = try parameters(for: address, host: host, port: port, hosts: hosts[first...], name: name)
             if let handle = try connect(with: parameters, order: order) { return handle }
         }
         throw timedOut
@@ -73,8 +74,7 @@ internal import RedlockCore
     }
 
     /// The IP addresses of the host, in the order in which to try them.
-    private static func hosts(of address: NodeAddress, order: AddressOrder) throws(DialFailure) -> [String] {
-        guard case .tcp(let host, let port) = address.endpoint else { return [] }
+    private static func hosts(of host: String, port: UInt16, order: AddressOrder) throws(DialFailure) -> [String] {
         let found = SocketAddress.resolve(host: host, port: port, numeric: false)
         let addresses = try found.mapError { DialFailure($0.description) }.get()
         let hosts = order.arrange(addresses).compactMap(\.numericHost)
@@ -83,11 +83,9 @@ internal import RedlockCore
     }
 
     /// Returns libpq's connection parameters. If a name appears twice, libpq uses the later value.
-    private static func parameters(for address: NodeAddress, hosts: ArraySlice<String>, name: String)
-        throws(DialFailure)
-        -> [(String, String)]
-    {
-        guard case .tcp(let host, let port) = address.endpoint else { return [] }
+    private static func parameters(
+        for address: NodeAddress, host: String, port: UInt16, hosts: ArraySlice<String>, name: String
+    ) throws(DialFailure) -> [(String, String)] {
         let tls = address.tls
         // Check that these files are readable, because libpq silently ignores them if they are missing.
         for case let file? in [tls?.certificate, address.libpqOptions["sslcrl"]] where unsafe access(file, R_OK) != 0 {
