@@ -185,9 +185,8 @@ extension SQLCommandPlan {
     /// Returns a plan that subscribes to a key's channel, or unsubscribes. ``ConnectionEvent/ofListener`` converts the
     /// reply into a subscription event (``Push``).
     static func subscription(_ isWanted: Bool, to key: [UInt8]) -> SQLCommandPlan {
-        SQLCommandPlan(statements: [isWanted ? .subscribe(key: key) : .unsubscribe(key: key)]) { _ in
-            isWanted ? .granted : .missing
-        }
+        guard isWanted else { return SQLCommandPlan(statements: [.unsubscribe(key: key)]) { _ in .missing } }
+        return SQLCommandPlan(statements: [.subscribe(key: key)]) { _ in .granted }
     }
 
     static func refusedSubscription(_ reason: String) -> SQLCommandPlan {

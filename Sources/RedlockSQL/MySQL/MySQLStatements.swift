@@ -64,8 +64,9 @@ enum MySQLStatements {
         let isOld = "\(hasCounter) AND fencing_token <= \(horizon) AND expires < UTC_TIMESTAMP(6)"
         let count =
             "SELECT count(*), SUM(\(isOld)) INTO @numbers, @old FROM redlock WHERE \(page(after: cursor)) AND \(hasCounter)"
-        return [findPage(after: cursor), count] + (isDry ? [] : [deletePage(after: cursor, where: isOld)])
-            + ["SELECT @numbers, \(isDry ? "CAST(@old AS SIGNED)" : "ROW_COUNT()"), HEX(@last)"]
+        let counting = [findPage(after: cursor), count]
+        guard !isDry else { return counting + ["SELECT @numbers, CAST(@old AS SIGNED), HEX(@last)"] }
+        return counting + [deletePage(after: cursor, where: isOld), "SELECT @numbers, ROW_COUNT(), HEX(@last)"]
     }
 
     /// Returns the SQL texts that implement a statement. Their results are merged into one ``SQLResult``: the rows are
