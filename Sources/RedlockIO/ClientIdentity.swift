@@ -41,25 +41,12 @@ package struct ClientIdentity: Hashable, Sendable {
     private static var startOfProcess: Int? {
         // The program name in `stat` is in parentheses, and may itself contain spaces and parentheses. So count the
         // fields from the last `)`: the start time (field 22) is the 20th field after it.
-        guard let fields = text(of: "/proc/self/stat")?.split(separator: ")").last?.split(separator: " "),
+        guard let fields = textOfFile(at: "/proc/self/stat")?.split(separator: ")").last?.split(separator: " "),
             fields.count > 19, let ticks = Int(fields[19]),
-            let boot = text(of: "/proc/stat")?.split(separator: "\n").first(where: { $0.hasPrefix("btime ") }),
+            let boot = textOfFile(at: "/proc/stat")?.split(separator: "\n").first(where: { $0.hasPrefix("btime ") }),
             let bootedAt = Int(boot.dropFirst(6))
         else { return nil }
         return bootedAt + ticks / max(sysconf(Int32(_SC_CLK_TCK)), 1)
-    }
-
-    private static func text(of path: String) -> String? {
-        let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return nil }
-        defer { close(descriptor) }
-        var bytes: [UInt8] = []
-        var part = [UInt8](repeating: 0, count: 4_096)
-        while true {
-            let count = unsafe read(descriptor, &part, part.count)
-            guard count > 0 else { return String(decoding: bytes, as: UTF8.self) }
-            bytes += part[..<count]
-        }
     }
 
     private static func utc(_ seconds: Int) -> String {
