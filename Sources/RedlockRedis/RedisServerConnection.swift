@@ -247,7 +247,7 @@ extension NodeAddress {
 
     /// Returns the error text, or just "refused" if the text contains the password. An error in reply to AUTH may quote
     /// the password.
-    func withoutPasswords(_ text: String) -> String {
+    package func withoutPasswords(_ text: String) -> String {
         guard let password, text.contains(password) || text.contains(password.printable) else { return text }
         return "refused"
     }

@@ -153,11 +153,8 @@ enum Probe {
     static func signIn(
         _ address: NodeAddress, connection: inout BlockingConnection
     ) throws(ProbeFailure) {
-        if let password = address.password, let words = address.signIn,
-            let text = try refusal(of: words, connection: &connection)
-        {
-            // Omit the server's error text if it contains the password: a server may quote the AUTH command.
-            throw .signIn(text.contains(password) || text.contains(password.printable) ? "refused" : text)
+        if let words = address.signIn, let text = try refusal(of: words, connection: &connection) {
+            throw .signIn(address.withoutPasswords(text))
         }
         let select = ["SELECT", String(address.database)]
         if address.database != 0, let text = try refusal(of: select, connection: &connection) { throw .database(text) }
