@@ -60,7 +60,7 @@ struct HeldLocks: Sendable {
             if plain.contains(byte) {
                 text.unicodeScalars.append(Unicode.Scalar(byte))
             } else {
-                text += "%" + (byte < 0x10 ? "0" : "") + String(byte, radix: 16)
+                text += "%" + byte.hexDigits
             }
         }
     }
