@@ -23,7 +23,7 @@ extension Reply {
     package static let tooLong = Reply.unexpected(NodeError.tooLong.text)
 
     /// The message of an error; nil for other replies.
-    var errorText: String? { if case .error(let text) = self { text } else { nil } }
+    package var errorText: String? { if case .error(let text) = self { text } else { nil } }
 
     /// The first word of an error, such as `OOM`; nil for other replies.
     private var errorCode: String? { errorText.map { text in String(text.prefix { $0 != " " }) } }

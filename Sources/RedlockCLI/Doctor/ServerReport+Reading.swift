@@ -26,7 +26,7 @@ extension ServerReport {
         roundTrip = RoundTrip(answers.clock)
         clock = ClockOffset(answers.clock)
         permissions = answers.permissions.map { PermissionVerdict($0) }
-        if case .error(let text) = answers.fencing { fencingError = text }
+        fencingError = answers.fencing?.errorText
         refusal = Self.refusal(answers)
         access = Self.access(answers)
         security = Security(answers)
