@@ -33,4 +33,7 @@ package struct InfoText {
 
     /// The server's mode: `standalone`, `cluster` or `sentinel`. Valkey may call the field `server_mode`.
     package var mode: Substring? { self["redis_mode"] ?? self["server_mode"] }
+
+    /// Whether the server is a replica; nil if it does not report its role.
+    package var isReplica: Bool? { self["role"].map { $0 == "slave" || $0 == "replica" } }
 }

@@ -42,8 +42,7 @@ package enum ServerInfoReader {
     /// - Parameter replies: The replies to the commands of ``probe(markerKey:)`` or ``handshake(markerKey:)``, in the
     ///   same order.
     package static func handshake(_ replies: [Reply]) throws(NotReady) -> Handshake {
-        var info = InfoText("")
-        for case .text(let text) in replies.prefix(2) + replies.dropFirst(probeReplies) { info.add(text) }
+        let info = info(in: replies)
         guard info.mode != "sentinel" else {
             return .unfit("this is a Sentinel; write redis+sentinel://HOST:PORT/NAME")
         }
@@ -101,8 +100,17 @@ extension ServerInfoReader {
 // MARK: - INFO
 
 extension ServerInfoReader {
+    /// Parses the `INFO` sections in the replies to a probe or a handshake, and in any replies that follow them.
+    ///
+    /// The data-loss marker is skipped. Anybody may have written it, so its text must not be parsed as `INFO` fields.
+    package static func info(in replies: [Reply]) -> InfoText {
+        var info = InfoText("")
+        for case .text(let text) in replies.prefix(2) + replies.dropFirst(probeReplies) { info.add(text) }
+        return info
+    }
+
     private static func readIdentity(_ info: InfoText, into serverInfo: inout ServerInfo) {
-        serverInfo.isReplica = info["role"] == "slave" || info["role"] == "replica"
+        serverInfo.isReplica = info.isReplica == true
         // Dragonfly has no `run_id`, but draws a new `master_replid` at each start.
         serverInfo.name = word(info["run_id"]) ?? word(info["master_replid"])
         serverInfo.uptime = info["uptime_in_seconds"].flatMap { Int32($0) }.map { .seconds(Int64($0)) }

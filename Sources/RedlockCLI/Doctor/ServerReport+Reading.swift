@@ -10,15 +10,7 @@ extension ServerReport {
     /// - Parameter policy: The policy of the lock's clients.
     init(_ answers: NodeAnswers, policy: Policy) {
         self.init()
-        var info = InfoText("")
-        // Parse only the INFO replies. In particular, skip the fourth reply, the data-loss marker. Anybody may have
-        // written the marker, so its text must not be parsed as INFO fields.
-        for case .text(let text) in answers.infoReplies.prefix(2)
-            + answers.infoReplies.dropFirst(ServerInfoReader.probeReplies)
-            + answers.info
-        {
-            info.add(text)
-        }
+        let info = ServerInfoReader.info(in: answers.infoReplies + answers.info)
         read(info)
         persistence = Persistence(info, settings: answers.info.last)
         memory = Memory(info)
@@ -36,7 +28,7 @@ extension ServerReport {
     private mutating func read(_ info: InfoText) {
         version = Version(info)
         mode = info.mode.flatMap { Mode(rawValue: String($0)) }
-        isReplica = info["role"].map { $0 == "slave" || $0 == "replica" }
+        isReplica = info.isReplica
         replicas = info.number("connected_slaves")
         // Distrust the replica count if INFO has neither a replication ID nor a replica entry. Some managed services
         // omit both, and report a fake count.
