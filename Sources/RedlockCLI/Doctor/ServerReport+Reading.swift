@@ -172,7 +172,11 @@ extension ServerReport.LoopUse {
 extension ServerReport.RoundTrip {
     init(_ samples: [NodeAnswers.ClockSample]) {
         let sorted = samples.map(\.roundTrip).sorted()
-        self.init(median: sorted.isEmpty ? .zero : sorted[sorted.count / 2], longest: sorted.last ?? .zero)
+        guard let longest = sorted.last else {
+            self.init(median: .zero, longest: .zero)
+            return
+        }
+        self.init(median: sorted[sorted.count / 2], longest: longest)
     }
 }
 
