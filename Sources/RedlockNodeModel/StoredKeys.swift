@@ -246,19 +246,6 @@ extension StoredKeys {
     /// Clears the script cache without the clients noticing, as `SCRIPT FLUSH` does.
     package mutating func flushScripts() { flushedScripts.formUnion(exchange(&scripts, with: [])) }
 
-    /// Deletes the keys that expired more than 100 ms ago. This models the sweep for expired keys that Redis runs ten
-    /// times a second.
-    package mutating func sweepExpired(at reading: Int64) {
-        for resource in keys.indices {
-            guard let entry = keys[resource], Self.wall(reading) > entry.expiresAt + Self.sweepMilliseconds else {
-                continue
-            }
-            forget(resource)
-        }
-    }
-
-    private static let sweepMilliseconds: Int64 = 100
-
     /// Extends every live key to expire `time` nanoseconds from now, unless the key already expires later.
     package mutating func renew(for time: Int64, at reading: Int64) {
         let expiresAt = Self.wall(reading + time)

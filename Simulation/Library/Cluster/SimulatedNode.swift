@@ -103,6 +103,21 @@ package struct SimulatedNode: Sendable {
     }
 }
 
+extension StoredKeys {
+    /// Deletes the keys that expired more than 100 ms ago. This models the sweep for expired keys that Redis runs ten
+    /// times a second.
+    fileprivate mutating func sweepExpired(at reading: Int64) {
+        for resource in keys.indices {
+            guard let entry = keys[resource], Self.wall(reading) > entry.expiresAt + Self.sweepMilliseconds else {
+                continue
+            }
+            forget(resource)
+        }
+    }
+
+    private static let sweepMilliseconds: Int64 = 100
+}
+
 extension StoredKeys.Entry {
     var attempt: Int32 { origin.attempt }
 }
