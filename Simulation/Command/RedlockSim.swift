@@ -18,7 +18,8 @@ enum RedlockSim {
             SweepCommand.sweep, MutantCommand.subcommand,
             ExploreCommand.subcommand, SweepCommand.determinism, CoverageCommand.subcommand, CostCommand.subcommand,
             CurvesCommand.subcommand,
-        ])
+        ],
+        check: { try $0.checkOutputs() })
 
     static func jobs(_ arguments: Arguments) throws(UsageError) -> Int {
         try arguments.number("jobs", 1...1_024, otherwise: Parallel.cores)

@@ -16,7 +16,7 @@ package struct UsageError: Error, CustomStringConvertible {
 /// valid UTF-8.
 package struct Arguments: Sendable {
     package private(set) var operands: [[UInt8]] = []
-    private let declared: [Option]
+    package let declared: [Option]
     private var found: [(name: String, value: [UInt8])] = []
     /// Maps an option's name to the variable that supplied its value, from the environment or the configuration file.
     private var variables: [String: String] = [:]
@@ -243,21 +243,5 @@ extension Arguments {
         let words = operands.map { String(decoding: $0, as: UTF8.self) }
         guard words.count <= limit else { throw UsageError("unexpected argument '\(words[limit].withoutCredentials)'") }
         return words
-    }
-
-    /// Checks that all output paths are writable. Runs before the work begins, because the output is written only at
-    /// the end.
-    func checkOutputs() throws(UsageError) {
-        for option in declared {
-            for path in values(option.name) {
-                let problem =
-                    switch option.value {
-                    case .output: OutputPath.problem(withFile: path)
-                    case .outputFolder: OutputPath.problem(withFolder: path)
-                    default: nil as String?
-                    }
-                if let problem { throw UsageError("--\(option.name) cannot be written: \(problem)") }
-            }
-        }
     }
 }

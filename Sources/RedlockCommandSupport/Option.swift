@@ -10,9 +10,9 @@ package struct Option: Sendable {
         case choice(String, [String])
         /// A file or a folder to read.
         case input(String)
-        /// A file to write. The path is checked before the subcommand runs.
+        /// A file to write.
         case output(String)
-        /// A folder to write files into. The path is checked before the subcommand runs.
+        /// A folder to write files into.
         case outputFolder(String)
 
         var placeholder: String {

@@ -16,10 +16,12 @@ package struct Program: Sendable {
     private let unlisted: [Subcommand]
     /// The notes at the end of the help.
     package let notes: String
+    /// Checks the arguments of every subcommand before it runs.
+    private let check: @Sendable (Arguments) throws -> Void
 
     package init(
         _ name: String, summary: String, version: String, notes: String = "", subcommands: [Subcommand],
-        unlisted: [Subcommand] = []
+        unlisted: [Subcommand] = [], check: @escaping @Sendable (Arguments) throws -> Void = { _ in }
     ) {
         self.name = name
         self.summary = summary
@@ -27,6 +29,7 @@ package struct Program: Sendable {
         self.notes = notes
         self.subcommands = subcommands
         self.unlisted = unlisted
+        self.check = check
     }
 
     /// Runs the requested subcommand, and returns its exit code.
@@ -52,7 +55,7 @@ package struct Program: Sendable {
                 return 0
             }
             try arguments.addDefaults(known: Set((subcommands + siblings).flatMap(\.options).compactMap(\.variable)))
-            try arguments.checkOutputs()
+            try check(arguments)
             return try await subcommand.run(arguments)
         } catch let error as UsageError {
             complain(error, about: found, words: words)

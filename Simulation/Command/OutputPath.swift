@@ -1,7 +1,26 @@
-internal import RedlockPlatform
+import RedlockCommandSupport
+import RedlockPlatform
+
+extension Arguments {
+    /// Checks that all output paths are writable. Runs before the work begins, because the output is written only at
+    /// the end.
+    func checkOutputs() throws(UsageError) {
+        for option in declared {
+            for path in values(option.name) {
+                let problem =
+                    switch option.value {
+                    case .output: OutputPath.problem(withFile: path)
+                    case .outputFolder: OutputPath.problem(withFolder: path)
+                    default: nil as String?
+                    }
+                if let problem { throw UsageError("--\(option.name) cannot be written: \(problem)") }
+            }
+        }
+    }
+}
 
 /// Checks whether an output path is writable, so that a wrong path is reported before hours of work rather than after.
-enum OutputPath {
+private enum OutputPath {
     /// Returns the reason why a file cannot be written at `path`; nil if it can.
     static func problem(withFile path: String) -> String? {
         guard !path.isEmpty else { return "the path is empty" }
