@@ -379,11 +379,6 @@ extension StoredKeys {
         }
     }
 
-    /// Raises all fencing counters to at least `value`.
-    package mutating func raiseCounters(to value: Int64) {
-        for resource in counters.indices where highest(resource) < value { setCounter(resource, to: value) }
-    }
-
     package mutating func setCounter(_ resource: Int, to value: Int64) {
         recordChange(resource)
         counters[resource] = value

@@ -116,6 +116,11 @@ extension StoredKeys {
     }
 
     private static let sweepMilliseconds: Int64 = 100
+
+    /// Raises all fencing counters to at least `value`.
+    mutating func raiseCounters(to value: Int64) {
+        for resource in counters.indices where highest(resource) < value { setCounter(resource, to: value) }
+    }
 }
 
 extension StoredKeys.Entry {
