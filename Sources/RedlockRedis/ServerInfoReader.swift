@@ -18,7 +18,7 @@ package enum ServerInfoReader {
         probe(markerKey: markerKey) + [["INFO", "memory"].words]
     }
 
-    package static let probeReplies = 4
+    static let probeReplies = 4
     /// The index of the reply that contains the data-loss marker.
     static let markerReply = 3
 
