@@ -27,7 +27,7 @@ extension Evidence {
             guard holders.allSatisfy({ length - tolerance > unavoidableOverlap(of: $0, from: start) }) else { continue }
             return Mistake(
                 "two clients held the lock for \(Format.measured(length))", lock: resource + 1, at: start,
-                breaking: "only one client may hold a lock at a time")
+                breaking: Mistake.oneHolder)
         }
         return nil
     }

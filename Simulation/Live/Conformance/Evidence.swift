@@ -39,6 +39,9 @@ struct Evidence {
         var until = Int64.max
         /// When it was due to expire before any renewal.
         var firstExpiry: Int64?
+
+        /// Whether its first expiry was to come after this time.
+        func outlives(_ time: Int64) -> Bool { firstExpiry ?? 0 > time }
     }
 
     /// A command on the wire.
@@ -155,7 +158,8 @@ extension Evidence {
     /// The first time that a lock had two holders, if any.
     func overlap(_ reason: String) -> Mistake? {
         guard let overlap = measurements.overlaps.first else { return nil }
-        return Mistake(reason, lock: measurements.overlapResources[0] + 1, at: overlap.lowerBound)
+        return Mistake(
+            reason, lock: measurements.overlapResources[0] + 1, at: overlap.lowerBound, breaking: Mistake.oneHolder)
     }
 
     /// The time from which no quorum had a key of this request any more; nil if none was seen on a quorum.
@@ -175,14 +179,9 @@ extension Evidence {
         return wasTried || lostAt < request.askedAt + request.ttl * 3 / 4
     }
 
-    /// Whether each node of a quorum had one key of this lock for the whole period.
-    private func isTaken(_ lock: Int, from start: Int64, to end: Int64) -> Bool {
-        keys.count { $0.lock == lock && $0.from < start && $0.until > end } >= options.quorum
-    }
-
-    /// Whether a key that existed during this request was set before `time`, and was first due to expire after it.
-    private func hasUnexpiredKey(_ request: Request, at time: Int64) -> Bool {
-        keys(of: request).contains { $0.from < time && $0.firstExpiry ?? 0 > time }
+    /// The keys of a lock that were on the nodes at this time.
+    private func keys(ofLock lock: Int, at time: Int64) -> [Key] {
+        keys.filter { $0.lock == lock && $0.from < time && $0.until >= time }
     }
 
     /// The first reading of a lock's key without an expiry.
@@ -218,9 +217,9 @@ extension Evidence {
     func isBlocked(_ request: Request) throws -> Bool {
         guard request.grantedAt == nil else { return false }
         try requireVisibleKeys()
-        guard isTaken(request.lock, from: request.askedAt, to: request.refusedAt ?? end) else {
+        guard keys(ofLock: request.lock, at: request.askedAt).count >= options.quorum else {
             throw Finding(
-                .inconclusive, "client \(request.client) did not get the lock, but no key was seen to keep it out")
+                .inconclusive, "client \(request.client) did not get the lock, although no quorum had its key")
         }
         return true
     }
@@ -228,7 +227,7 @@ extension Evidence {
     /// Whether this request was blocked by a key that should have expired.
     func isBlockedByOldKey(_ request: Request) throws -> Bool {
         guard try isBlocked(request) else { return false }
-        guard !hasUnexpiredKey(request, at: request.askedAt) else {
+        guard keys(ofLock: request.lock, at: request.askedAt).allSatisfy({ !$0.outlives(request.askedAt) }) else {
             throw Finding(.inconclusive, "the library sets a longer expiry than the requested TTL")
         }
         return true
@@ -237,9 +236,11 @@ extension Evidence {
     /// When a third request got this lock because the key of the second had been deleted; nil without a third grant.
     func grantAfterDeletion(ofLock lock: Int) throws -> Int64? {
         let grants = requests.filter { $0.lock == lock && $0.grantedAt != nil }
-        guard grants.count == 3, case let time = grants[2].askedAt else { return nil }
+        guard grants.count == 3, let grantedAt = grants[1].grantedAt else { return nil }
         try requireVisibleKeys()
-        guard hasUnexpiredKey(grants[1], at: time), !isTaken(lock, from: time, to: time) else {
+        let time = grants[2].askedAt
+        guard keys(of: grants[1]).contains(where: { grantedAt < $0.until && $0.until < time && $0.outlives(time) })
+        else {
             throw Finding(.inconclusive, "lock \(lock) was granted again, but no key was seen to be deleted")
         }
         return grants[2].grantedAt

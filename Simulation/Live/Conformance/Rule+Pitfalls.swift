@@ -34,8 +34,9 @@ extension Rule {
         },
         judge: { run in
             try run.grant(to: 1, by: 0.9)
-            if let time = run.grantTimes(of: 3).dropFirst().first {
-                return Mistake("two requests of client 1 held the lock at once", lock: 3, at: time)
+            if let time = run.grantTimes(of: 3).dropFirst().first, try run.request(of: 1, lock: 3).heldUntil > time {
+                return Mistake(
+                    "two requests of client 1 held the lock at once", lock: 3, at: time, breaking: Mistake.oneHolder)
             }
             let release = 4 * Format.second
             if let lock = try [1, 2].first(where: { try run.grantAfterDeletion(ofLock: $0) != nil }) {
@@ -124,7 +125,8 @@ extension Rule {
             ttl 3s
             renew off
             duration 16s
-            at 0s client 1 acquires lock 2
+            # It waits as the later requests do, so that the restart is the only difference.
+            at 0s client 1 acquires lock 2 wait 1s
             at 1s client 1 releases
             at 1.5s kill node all for 1s
             at 2s client 1 acquires lock 2

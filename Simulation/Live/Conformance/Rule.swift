@@ -37,6 +37,9 @@ struct NodeCount {
 
 /// What a library has done wrong, and where the timeline shows it.
 struct Mistake {
+    /// The requirement that two holders break. An overlap alone does not show its cause.
+    static let oneHolder = "a lock may have only one holder at a time"
+
     /// A clause.
     let reason: String
     let place: Finding.Place

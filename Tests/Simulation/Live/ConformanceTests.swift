@@ -111,9 +111,12 @@ struct ConformanceTests {
         #expect(outcome.status == .exited(2), "\(outcome.text)")
     }
 
-    @Test("A timeout that the adapter reports as busy proves no key", .slowInCI("it needs Python"))
-    func busyWithoutKey() async throws {
-        let outcome = try await Simulator()("check --client '\(Self.lock) waiter-times-out' --nodes 1 release")
+    @Test(
+        "A timeout that the adapter reports as busy is blamed on neither a key nor a fault",
+        .slowInCI("it needs Python"),
+        arguments: ["--nodes 1 release", "--nodes 1 after-restart"])
+    func busyWithoutKey(arguments: String) async throws {
+        let outcome = try await Simulator()("check --client '\(Self.lock) waiter-times-out' \(arguments)")
         #expect(outcome.status == .exited(2), "\(outcome.text)")
     }
 

@@ -121,13 +121,13 @@ struct RuleTests {
         #expect(try run.result(of: rule) == key.result)
     }
 
-    @Test("Two requests of one process must not hold a lock at once")
-    func reentrantLock() throws {
+    @Test("Two requests of one process must not hold a lock at once", arguments: [(35, true), (5.8, false)])
+    func reentrantLock(firstEnd: Double, fails: Bool) throws {
         var run = Run()
         run.grant(client: 1, lock: 1, at: 0, until: 30)
-        run.grant(client: 1, lock: 3, at: 5, until: 35)
+        run.grant(client: 1, lock: 3, at: 5, until: firstEnd)
         run.grant(client: 1, lock: 3, at: 6, until: 36)
-        #expect(try run.result(of: "unique-owner") == .failed)
+        #expect(try (run.result(of: "unique-owner") == .failed) == fails)
     }
 
     @Test("An error reply must not count as a renewal")
