@@ -101,7 +101,7 @@ struct MeasurementTests {
             "--nodes 1 --workload job --rate 1/2s --work 3s --duration 11s --vary wait=0s,1m --seeds 2")
         let table: [(column: String, values: [Double], tolerance: Double)] = [
             ("grants", [3, 4], 0), ("declined_requests", [3, 0], 0), ("runs_with_failed_request", [0, 0], 0),
-            ("granted_percent", [50, 100], 0.1), ("availability_percent", [100, 100], 0.1),
+            ("granted_percent", [50, 66.7], 0.1), ("availability_percent", [100, 100], 0.1),
             ("held_percent", [81, 99], 2), ("latency_p99_ms", [0, 3_000], 200),
         ]
         for (column, values, tolerance) in table {
@@ -116,7 +116,9 @@ struct MeasurementTests {
         "Each column of the table has its true value",
         arguments: [
             ("--rate 9/s --locks 1 --work 100ms --wait 1m", "unavailability_percent", 0...0),
-            ("--rate 9/s --locks 1 --work 100ms --wait 1m", "granted_percent", 100...100),
+            ("--rate 5/s --locks 1 --work 1s --wait forever", "granted_percent", 18...22),
+            ("--rate 5/s --wait 1m --at '50s kill node 1'", "unavailability_percent", 0...0),
+            ("--rate 5/s --wait 1s --at '50s pause client all'", "unavailability_percent", 47...53),
             ("--rate 2/s --latency 500ms", "unavailability_percent", 0...0),
             ("--rate 5/s --locks 1 --work 200ms", "granted_percent", 47...53),
             ("--rate 5/s --at '50s kill node 1'", "unavailability_percent", 47...53),

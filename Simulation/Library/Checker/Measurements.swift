@@ -57,8 +57,7 @@ package struct Measurements: Sendable {
 /// make a short outage look long.
 struct OutageTimer: Sendable {
     private(set) var longest: Int64 = 0
-    /// The length of the current outage.
-    private(set) var length: Int64 = 0
+    private var length: Int64 = 0
     /// The time without pending requests since the last failed request; nil if no request has failed in this outage.
     private var gap: Int64?
     private var isWanted = false

@@ -68,12 +68,10 @@ extension Measurements {
         outage.recordFailure()
     }
 
-    /// A request is overdue once its wait and the time for slow replies have passed. The wait is for other holders, so
-    /// it does not apply during an outage. Otherwise a job that waits forever for dead nodes would never count.
+    /// A request is overdue once its wait and the time for slow replies have passed.
     fileprivate mutating func countPendingRequests(in run: RunState) {
-        let patience = run.options.patience
-        let wait = outage.length > patience ? 0 : run.options.load?.wait ?? 0
-        pendingRequests = run.callers.count { $0.phase == .waiting && run.now - $0.arrivedAt <= wait + patience }
+        let limit = (run.options.load?.wait ?? 0) + run.options.patience
+        pendingRequests = run.callers.count { $0.phase == .waiting && run.now - $0.arrivedAt <= limit }
     }
 
     fileprivate mutating func updateOutage(in run: RunState) {

@@ -80,7 +80,10 @@ package struct ExperimentResult: Sendable {
                 !disabled.isEmpty,
                 " The file or an option has turned off this library's \(disabled.joined(separator: " and ")) in all rows."
             ),
-            (isMeasured(.granted), " Requests that are still waiting at the end count only if they are overdue."),
+            (
+                isMeasured(.granted),
+                " A request that is still within its wait at the end is neither granted nor overdue."
+            ),
             (any(.unfinishedOutage), " >= means that some runs ended during an outage; see --duration."),
             (
                 rows.count < experiment.cells.count,

@@ -36,12 +36,12 @@ struct Metric: Sendable {
     /// Nil if the run does not have it.
     let value: @Sendable (Outcome, Load?) -> Double?
 
-    static let availability = shareOfRequests(column: "availability_percent", title: "requests answered") {
-        $0.latencies.count + $0.declinedRequests
+    static let availability = shareOfRequests(column: "availability_percent", title: "availability") {
+        $0.latencies.count + $0.declinedRequests + $0.pendingRequests
     }
     /// In a chart, an availability of 99 % looks like one of 99.9 %.
     static let unavailability = Metric(
-        column: "unavailability_percent", title: "requests not answered", unit: "%", limit: 100
+        column: "unavailability_percent", title: "requests failed or overdue", unit: "%", limit: 100
     ) {
         availability.value($0, $1).map { 100 - $0 }
     }
@@ -71,15 +71,13 @@ struct Metric: Sendable {
         }
     }
 
-    /// Only a workload with a rate has it. Otherwise clients ask less often the worse things are. A request that
-    /// the end of the run has cut short has neither succeeded nor failed, and is left out.
+    /// Only a workload with a rate has it. Otherwise clients ask less often the worse things are.
     private static func shareOfRequests(
         column: String, title: String, _ count: @escaping @Sendable (Measurements) -> Int
     ) -> Metric {
         Metric(column: column, title: title, unit: "%", limit: 100) { outcome, load in
-            let requests = outcome.measurements.requests - outcome.measurements.pendingRequests
-            guard requests > 0, load?.interval != nil else { return nil }
-            return 100 * Double(count(outcome.measurements)) / Double(requests)
+            guard outcome.measurements.requests > 0, load?.interval != nil else { return nil }
+            return 100 * Double(count(outcome.measurements)) / Double(outcome.measurements.requests)
         }
     }
 
