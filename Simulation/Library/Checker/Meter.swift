@@ -68,9 +68,12 @@ extension Measurements {
         outage.recordFailure()
     }
 
-    /// A request is overdue once its wait and the time for slow replies have passed.
+    /// A request is overdue once its wait and the time for slow replies have passed. A wait without a limit never
+    /// passes, so such a request is overdue if the run ends in an outage.
     fileprivate mutating func countPendingRequests(in run: RunState) {
-        let limit = (run.options.load?.wait ?? 0) + run.options.patience
+        let wait = run.options.load?.wait ?? 0
+        guard wait < Load.forever || !outage.isUnfinished else { return }
+        let limit = wait + run.options.patience
         pendingRequests = run.callers.count { $0.phase == .waiting && run.now - $0.arrivedAt <= limit }
     }
 
