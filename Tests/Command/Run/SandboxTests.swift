@@ -11,7 +11,9 @@ struct SandboxTests {
     private static let runsc = "/usr/bin/runsc"
     private static let canStartGVisor = unsafe getuid() == 0 && access(runsc, X_OK) == 0
 
-    @Test("COMMAND runs to its end under gVisor", .enabled(if: canStartGVisor, "it needs root and runsc"))
+    @Test(
+        "COMMAND runs to its end under gVisor", .enabled(if: canStartGVisor, "it needs root and runsc"),
+        .disabled(if: Sanitizer.isActive, "ThreadSanitizer itself crashes under gVisor"))
     func gVisor() async throws {
         let folder = try TemporaryFolder()
         let script = """
