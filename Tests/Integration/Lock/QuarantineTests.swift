@@ -121,12 +121,13 @@ struct QuarantineTests {
 
     // MARK: Settings
 
-    @Test("A server that evicts keys is announced before the job starts, and by one event")
+    @Test("A server that evicts keys is announced by one line of the command, and by one event")
     func eviction() async throws {
         let cluster = try await startCluster(
             nodes: 1, options: ["--maxmemory", "100mb", "--maxmemory-policy", "volatile-lru"])
-        let lines = try await cluster.expect("$RUN r -- echo started")
-        #expect(lines.count == 2 && lines[0].contains("volatile-lru") && lines[1] == "started", "\(lines)")
+        // The job does not wait for standard error, so its own output could come before the warning.
+        let lines = try await cluster.expect("$RUN r -- true")
+        #expect(lines.count == 1 && lines[0].contains("volatile-lru"), "\(lines)")
         let (redlock, events) = try Redlock.observed(cluster.urls)
         #expect(await redlock.answer() == "granted")
         cluster.nodes[0].command("CLIENT", "KILL", "TYPE", "normal")
