@@ -15,7 +15,8 @@ struct SentinelTests {
 
     @Test("A server that a Sentinel names never counts as alone, so an old restart keeps its quarantine")
     func neverAlone() async throws {
-        let server = try await startCluster(nodes: 1)
+        // With an append-only file, newer servers advance their replication offset even without a replica.
+        let server = try await startCluster(nodes: 1, persistence: .none)
         let sentinels = try await onOwnThread {
             try LocalCluster(nodes: 1, persistence: .none, options: ["--sentinel"])
         }
