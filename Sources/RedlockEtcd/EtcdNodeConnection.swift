@@ -85,8 +85,9 @@ final class EtcdNodeConnection {
 extension EtcdNodeConnection {
     /// Selects a cluster member and performs the handshake.
     ///
-    /// - Parameter timeLimit: The timeout of each HTTP request. It applies only if the client can switch to another
-    ///   member.
+    /// - Parameter timeLimit: The timeout of each HTTP request, which closes this connection. If the client knows no
+    ///   other member, a request gets at least as long as a dial. It always needs a limit, because one TCP connection
+    ///   can hang while the others keep this connection alive.
     func open(timeLimit: Nanoseconds?, isReadOnlyClient: Bool) {
         if let failure = libcurlLibrary.failure { return end(EtcdFailure(text: failure)) }
         search.begin { [self] result in
@@ -94,7 +95,8 @@ extension EtcdNodeConnection {
             case .failure(let failure): end(failure)
             case .success(let member):
                 session = member.session
-                member.session.timeLimit = { [search] in search.hasAlternative ? timeLimit : nil }
+                let patientLimit = timeLimit.map { max($0, Capabilities.etcd.shortestDialTimeout) }
+                member.session.timeLimit = { [search] in search.hasAlternative ? timeLimit : patientLimit }
                 guard let revision = member.answer["header"]?.integer("revision"), (0..<Int64.max).contains(revision),
                     let id = member.answer["header"]?.identifier("cluster_id")
                 else { return end(.noHeader) }

@@ -174,6 +174,34 @@ struct EtcdTests {
         }
     }
 
+    /// Each TTL needs an etcd lease of its own, and concurrent grants take a TCP connection each.
+    @Test("A request that hangs on one TCP connection is given up, although the others work")
+    func hangingRequest() async throws {
+        let (server, silent) = (try await EtcdServer.start(), try await EtcdServer.start())
+        silent.pause()
+        let proxy = try LinkProxy(links: [LinkSettings(port: server.port)])
+        try proxy.start()
+        defer { proxy.stop() }
+        let redlock = try Redlock(nodes: ["etcd://127.0.0.1:\(proxy.ports[0])"])
+        func grants(waitingUpTo wait: Duration) async -> Int {
+            await withTaskGroup { group in
+                for index in 1...4 {
+                    group.addTask {
+                        try? await redlock.withLock("\(index)", ttl: Self.ttl * index, waitingUpTo: wait) { _ in 1 }
+                    }
+                }
+                return await group.reduce(0) { $0 + ($1 ?? 0) }
+            }
+        }
+        try await redlock.withLock("first", waitingUpTo: .seconds(30)) { _ in }
+        proxy.change(0) { $0.port = silent.port }
+        _ = await grants(waitingUpTo: .zero)
+        proxy.change(0) { $0.port = server.port }
+        #expect(await grants(waitingUpTo: .seconds(30)) == 4)
+        await redlock.shutdown()
+        withExtendedLifetime((server, silent)) {}
+    }
+
     @Test("If a proxy passes new connections to another cluster, no lock is granted there")
     func movedBehindProxy() async throws {
         let (old, new) = (try await EtcdServer.start(), try await EtcdServer.start())
