@@ -40,7 +40,7 @@ struct Evidence {
         /// When it was due to expire before any renewal.
         var firstExpiry: Int64?
 
-        /// Whether its first expiry was to come after this time.
+        /// Whether the key, before any renewal, was due to expire after this time.
         func outlives(_ time: Int64) -> Bool { firstExpiry ?? 0 > time }
     }
 

@@ -15,7 +15,7 @@ extension Rule {
                     nodes \(nodes.count)
                     locks 3
                     duration \(ttl + 2)s
-                    # It waits as the later request does, so that the fault is the only difference.
+                    # This request waits as the later one does, so that the fault is the only difference.
                     at 0s client 1 acquires lock 2 wait 5s
                     at 0s client 2 acquires lock 3 ttl \(ttl)s
                     at 1s client 1 releases

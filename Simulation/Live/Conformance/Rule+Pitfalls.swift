@@ -125,7 +125,7 @@ extension Rule {
             ttl 3s
             renew off
             duration 16s
-            # It waits as the later requests do, so that the restart is the only difference.
+            # This request waits as the later ones do, so that the restart is the only difference.
             at 0s client 1 acquires lock 2 wait 1s
             at 1s client 1 releases
             at 1.5s kill node all for 1s
