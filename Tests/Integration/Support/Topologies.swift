@@ -1,9 +1,11 @@
 import Redlock
 import RedlockAdmin
-import RedlockRedis
+import RedlockIO
 import RedlockServers
 import RedlockTestSupport
 import Testing
+
+@testable import RedlockRedis
 
 extension LocalShards {
     static func start(
@@ -13,6 +15,12 @@ extension LocalShards {
     {
         let cluster = try await onOwnThread {
             try LocalShards(shards: shards, hasReplicas: hasReplicas, nodeTimeout: nodeTimeout)
+        }
+        // A new member serves for a second or two before it has heard from its peers, and lookups ignore it until then.
+        try await eventually("the primaries have heard from each other") {
+            cluster.servers.nodes.prefix(shards).allSatisfy { node in
+                !ClusterPeers(nodes: node.text("CLUSTER", "NODES"), info: .text(node.text("INFO", "server"))).isCutOff
+            }
         }
         guard isInitialized else { return cluster }
         // A member seems to be cut off while its pings are unanswered, which happens on a busy machine.
