@@ -202,6 +202,26 @@ struct EtcdTests {
         withExtendedLifetime((server, silent)) {}
     }
 
+    @Test("A client that knows one member keeps its connection when an answer takes longer than the node timeout")
+    func slowOnlyMember() async throws {
+        let server = try await EtcdServer.start()
+        let proxy = try LinkProxy(links: [LinkSettings(port: server.port)])
+        try proxy.start()
+        defer { proxy.stop() }
+        let (redlock, recorder) = try Redlock.observed(["etcd://127.0.0.1:\(proxy.ports[0])"]) {
+            $0.nodeTimeout = Redlock.Configuration().nodeTimeout
+        }
+        let lease = try await redlock.acquire("r", ttl: Self.ttl, waitingUpTo: .seconds(30), autoRenew: false)
+        // A round trip takes 2.5 s, and the node timeout on etcd is 2 s.
+        proxy.change(0) { $0.delay = 1_250_000_000 }
+        _ = try? await redlock.status(of: "r")
+        #expect(!recorder.events.contains { $0.kind == .nodeDisconnected })
+        proxy.change(0) { $0.delay = 0 }
+        await lease.release()
+        await redlock.shutdown()
+        withExtendedLifetime(server) {}
+    }
+
     @Test("If a proxy passes new connections to another cluster, no lock is granted there")
     func movedBehindProxy() async throws {
         let (old, new) = (try await EtcdServer.start(), try await EtcdServer.start())
