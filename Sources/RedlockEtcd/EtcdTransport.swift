@@ -29,7 +29,7 @@ package final class EtcdTransport: Transport {
     /// - Parameters:
     ///   - addresses: The addresses of all nodes. Only the etcd nodes are used.
     ///   - nodeTimeout: The time allowed per round trip of a command. After a timeout, the transport closes the
-    ///     connection if it can switch to another cluster member. Pass nil to stay with the same member.
+    ///     connection. If it knows no other cluster member, it waits at least as long as for a dial. Nil sets no limit.
     ///   - isReadOnlyClient: Whether the client acquires no locks, as with `redlock doctor`. If true, each handshake
     ///     sends extra requests to collect warnings about the cluster.
     package init(

@@ -42,8 +42,8 @@ package enum TransportFactory {
     /// Creates a transport that uses the credentials in the addresses.
     ///
     /// - Parameters:
-    ///   - nodeTimeout: The timeout per round trip. After a timeout, an etcd transport switches to another cluster
-    ///     member. Pass nil to stay with the same member.
+    ///   - nodeTimeout: The timeout per round trip. Only an etcd transport uses it, to close a connection on which a
+    ///     request hangs. Nil sets no limit.
     ///   - isReadOnlyClient: Whether the client acquires no locks and only inspects the servers, as `redlock doctor`
     ///     does.
     package static func make(

@@ -21,7 +21,8 @@ package struct Capabilities: Hashable, Sendable {
     /// The number of round trips that one command may need. The node timeout is multiplied by this number.
     package var roundTrips: Int64 = 1
     /// The minimum time after which a connection attempt counts as failed, even with a shorter connect timeout. A SQL
-    /// server needs about ten round trips, and etcd needs 0.1 s of processor time for each client's password.
+    /// server needs about ten round trips, and etcd needs 0.1 s of processor time for each client's password. A
+    /// request to an etcd cluster of which only one address is known also gets at least this long.
     package var shortestDialTimeout = Nanoseconds.zero
 
     package static let redis = Capabilities(store: "Redis", hasAllModes: true, hasChannels: true)
