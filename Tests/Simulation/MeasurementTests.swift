@@ -124,6 +124,10 @@ struct MeasurementTests {
             ("--rate 5/s --at '50s kill node 1'", "unavailability_percent", 47...53),
             ("--rate 5/s --at '50s kill node 1'", "longest_without_grant_s", 49...50),
             ("--workload job --rate 1/10s --work 1s --at '45s kill node 1'", "availability_percent", 50...50),
+            (
+                "--workload job --rate 1/10s --work 1s --at '5s pause node 1 for 30s' --at '85s kill node 1'",
+                "availability_percent", 90...90
+            ),
             ("--workload job --rate 1/10s --work 1m", "availability_percent", 100...100),
             ("--clients 1 --work 1s", "held_percent", 43...46),
         ] as [(String, String, ClosedRange<Double>)])

@@ -63,8 +63,11 @@ struct OutageTimer: Sendable {
     private var isWanted = false
     private var updatedAt: Int64 = 0
 
+    /// Whether an outage has lasted for at least a second, and has not ended.
+    var isInProgress: Bool { length >= Format.second }
+
     /// Whether the longest outage is still in progress, so that its length is only a lower bound.
-    var isUnfinished: Bool { length == longest && length >= Format.second }
+    var isUnfinished: Bool { isInProgress && length == longest }
 
     /// Adds the time since the last update to the outage, or to the gap if no client was waiting.
     ///

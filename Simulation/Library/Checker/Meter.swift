@@ -72,7 +72,7 @@ extension Measurements {
     /// passes, so such a request is overdue if the run ends in an outage.
     fileprivate mutating func countPendingRequests(in run: RunState) {
         let wait = run.options.load?.wait ?? 0
-        guard wait < Load.forever || !outage.isUnfinished else { return }
+        guard wait < Load.forever || !outage.isInProgress else { return }
         let limit = wait + run.options.patience
         pendingRequests = run.callers.count { $0.phase == .waiting && run.now - $0.arrivedAt <= limit }
     }
