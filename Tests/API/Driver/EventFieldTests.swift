@@ -65,6 +65,8 @@ struct EventFieldTests {
         nodes[0].hang()
         await clock.advance(by: .seconds(6))
         nodes[0].resume()
+        // Let the overdue renewal finish. On in-memory nodes, a flush just after its probe looks like a deleted key.
+        await clock.advance(by: .zero)
         nodes[0].deleteAllKeys()
         await clock.advance(by: .seconds(6))
         nodes[0].stop()
