@@ -5,7 +5,8 @@ import RedlockCore
 ///
 /// A missing key counts as detectable only if the holder, the node and the link between them were healthy during that
 /// time. A minor network fault only gives the holder more time to notice a large clock jump. Quarantined nodes are
-/// ignored, because the holder may reclaim the key there.
+/// ignored, because the holder may reclaim the key there. After a clock jump, only a renewal shows that a key is gone,
+/// so the holder must also be able to send one.
 struct LossNotice: Monitor {
     private static let timeForSlightFaults = 2 * Format.second
 
@@ -65,6 +66,7 @@ struct LossNotice: Monitor {
             }
         }
         if let answeredAt = reportedMissing[lease.id]?[node], isHealthy(since: answeredAt) { return true }
+        guard !mayHoldRenewalsBack(lease.client, in: run) else { return false }
         // Ignore a node whose clock was ever set back: two jumps that cancel out may both fall between two of the
         // holder's readings.
         let steps = run.nodes[node].clockSteps
@@ -78,5 +80,14 @@ struct LossNotice: Monitor {
         if step.at <= since, isHealthy(since: since) { return true }
         let earlier = since - Self.timeForSlightFaults
         return step.amount > Format.second && step.at <= earlier && isHealthy(since: earlier, despiteSlightFaults: true)
+    }
+
+    /// Whether the client has a quorum of connections only with nodes that owe it replies. Its renewals may then wait
+    /// in the backlog until those nodes catch up.
+    private func mayHoldRenewalsBack(_ index: Int, in run: RunState) -> Bool {
+        let client = run.clients[index]
+        func isQuorum(_ nodes: NodeSet) -> Bool { client.margin(without: nodes) <= 0 }
+        let connected = client.nodes.filter { run[client: index, node: $0].readyAt <= run.now }
+        return isQuorum(connected) && !isQuorum(connected.filter { run[client: index, node: $0].unanswered == 0 })
     }
 }
