@@ -49,7 +49,7 @@ let library: [Target] = [
     .target(name: "RedlockJobs", dependencies: ["RedlockCore", "RedlockJSON"]),
     // The public API, and the driver of the core.
     .target(name: "Redlock", dependencies: base + ["RedlockJobs", "RedlockRedis", sql, etcd]),
-    .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockJobs", "RedlockRedis"]),
+    .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockJobs", "RedlockRedis", sql]),
     // What a node does with a command, for nodes in memory and for the simulator.
     .target(name: "RedlockNodeModel", dependencies: ["RedlockCore"]),
     .target(name: "RedlockTesting", dependencies: base + ["Redlock", "RedlockNodeModel"]),
@@ -83,7 +83,8 @@ let command: [Target] = [
     .executableTarget(name: "RedlockMain", dependencies: ["RedlockCLI"]),
 ]
 
-/// The scenarios that the simulator needs outside of this repository: those that run by name, and the workloads of some mutants.
+/// The scenarios that the simulator needs outside of this repository: those that run by name, and the workloads of some
+/// mutants.
 let embeddedScenarios = [
     "well-known/failover", "well-known/kleppmann-clock-jump", "well-known/kleppmann-pause",
     "well-known/restart-without-persistence",
@@ -197,7 +198,8 @@ if isLinux {
         .executable(name: "redlock-bench", targets: ["RedlockBenchmarks"]),
         .executable(name: "redlock-demo", targets: ["RedlockDemo"]),
         .executable(name: "redlock-sim", targets: ["RedlockSimulator"]),
-        // `redlock-sim live` preloads it into servers whose clock is to be wrong. Only a product can be a shared library.
+        // `redlock-sim live` preloads it into servers whose clock is to be wrong. Only a product can be a shared
+        // library.
         .library(name: "redlock-clock", type: .dynamic, targets: ["CRedlockClockShim"]),
     ]
 } else {

@@ -36,6 +36,9 @@ public final class Redlock: Sendable {
 
     /// The database that holds the keys on each node, identified by the endpoint and the database's number or name.
     package let databases: [String]
+    /// The addresses of the nodes, for `RedlockAdmin`; empty for nodes in memory. A closure keeps their passwords out
+    /// of `dump`.
+    package let addresses: @Sendable () -> [NodeAddress]
 
     /// The node indices of the old and the new list while nodes are being replaced; see `Quorum.init(nodes:lists:)`.
     package let lists: [NodeSet]
@@ -90,6 +93,7 @@ public final class Redlock: Sendable {
         }
         try self.init(
             nodes: addresses.map(\.description), databases: addresses.map(\.databaseDescription), lists: given.lists,
+            addresses: addresses,
             stores: addresses.map(\.store.capabilities),
             hasChangingCredentials: addresses.contains { configuration.source(of: $0) != nil },
             configuration: configuration
@@ -110,7 +114,8 @@ public final class Redlock: Sendable {
     ///   - time: The source of the client's clocks.
     ///   - makeTransport: Creates the transport for one partition, with the nodes in the order of `nodes`.
     package init(
-        nodes: [String], databases: [String], lists: [NodeSet] = [], stores: [Capabilities]? = nil,
+        nodes: [String], databases: [String], lists: [NodeSet] = [], addresses: [NodeAddress] = [],
+        stores: [Capabilities]? = nil,
         hasChangingCredentials: Bool = false,
         configuration: Configuration,
         time: any TimeSource = MachineTime(),
@@ -128,9 +133,10 @@ public final class Redlock: Sendable {
         self.configuration = configuration
         self.nodes = nodes
         self.databases = databases
+        self.addresses = { addresses }
         plainRequest = AcquireRequest(
             key: [], ttl: .zero, deadline: .distantFuture, maximumAttempts: configuration.maximumAttempts,
-            maximumHold: configuration.maximumHold.map { Nanoseconds($0) }, workload: configuration.workload)
+            maximumHold: configuration.maximumHold.map { Nanoseconds($0) })
         let observers = Observers(configuration.observers, log: configuration.logsWarnings ? .standardError : nil)
         let isPartitioned = configuration.partitions > 1
         var drivers: [Driver] = []
@@ -188,7 +194,8 @@ extension Redlock {
     /// The call can outlast `wait` while nodes are slow, reconnecting or in quarantine. Cancellation still interrupts
     /// the call. On Redis with the default settings, the extra time is up to 11 s: 5 s for unreachable nodes, 3 s of
     /// ``Configuration/quarantine``, and 3 s for a final attempt. Overloaded nodes can add another 2 s. Once an outage
-    /// has lasted 10 s, calls fail at the end of `wait`.
+    /// has lasted 10 s, or if a quarantine has more time left, calls fail at the end of `wait`. Until the client has
+    /// had its first grant, the call waits for the whole quarantine instead.
     ///
     /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference (which
     /// on macOS requires 26.4). If the lease expires before `body` can start, because this process was paused, the

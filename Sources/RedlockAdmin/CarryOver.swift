@@ -18,10 +18,10 @@ package enum CarryOver: Hashable, Sendable {
     /// Decides from the nodes' reports whether the key must be copied.
     ///
     /// - Parameter keys: Each node's report on the key; nil for a node that did not answer.
-    package init(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], recovery: Nanoseconds) {
+    package init(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], quarantine: Nanoseconds) {
         let quorum = Quorum(nodes: keys.count, lists: lists)
         let silent = NodeSet(first: keys.count).filter { keys[$0] == nil }
-        let lasting = keys.map { key in key.map { $0.outlives(recovery) ? $0 : KeyReport() } }
+        let lasting = keys.map { key in key.map { $0.outlives(quarantine) ? $0 : KeyReport() } }
         let report = LockReport(lasting, lists: lists)
         guard !quorum.isOutOfReach(without: silent) else {
             self = .unknown
@@ -41,8 +41,8 @@ package enum CarryOver: Hashable, Sendable {
         let command =
             Command(.verb(.repair(milliseconds: time.millisecondsRoundedUp)), key: key, ownerID: ownerID)
         // The nodes set the key at different moments, so their copies expire at different times. Tolerate a difference
-        // of up to `recovery`.
-        let having = nodes(lasting: time - recovery)
+        // of up to `quarantine`.
+        let having = nodes(lasting: time - quarantine)
         let isConfirmed = quorum.isOutOfReach(without: having)
         let isComplete = Quorum(nodes: keys.count, lists: lists.suffix(1)).isMet(by: having)
         self = isComplete ? .complete(command) : isConfirmed ? .needed(command) : .unconfirmed(command)
@@ -59,11 +59,11 @@ package enum CarryOver: Hashable, Sendable {
 }
 
 extension KeyReport {
-    /// Whether the key is an exclusive lock with a finite TTL that outlasts a change of the node list. `recovery` is
+    /// Whether the key is an exclusive lock with a finite TTL that outlasts a change of the node list. `quarantine` is
     /// the time until a new node's grants count fully.
-    fileprivate func outlives(_ recovery: Nanoseconds) -> Bool {
+    fileprivate func outlives(_ quarantine: Nanoseconds) -> Bool {
         switch value {
-        case .lock: remaining > recovery && remaining < .forever
+        case .lock: remaining > quarantine && remaining < .forever
         case .sharedHolders, .reserved, .other, nil: false
         }
     }

@@ -13,7 +13,7 @@ package final class MarkerEditor {
     /// The timeout for each step: connecting, and writing the marker.
     private static let timeout = Nanoseconds.seconds(10)
 
-    package let serverInfo: ServerInfo
+    package private(set) var serverInfo: ServerInfo
     private let transport: BlockingTransport
 
     /// Connects to the node and reads its marker.
@@ -52,18 +52,29 @@ package final class MarkerEditor {
     }
 
     /// Stores a data-loss marker that says the node had no locks to lose, so clients skip the quarantine. Throws if a
-    /// client has changed the marker since it was read.
+    /// client has noticed a loss since the marker was read.
     package func declareEmpty() throws {
-        let marker = DataLossMarker(
-            incarnation: serverInfo.incarnation, id: .random(in: 0 ... .max), cause: .declaredEmpty)
-        transport.send([Command(marker: marker.description, insteadOf: serverInfo.marker)])
-        switch try Self.nextEvent(of: transport) {
-        case .answers([.granted]): return
-        case .answers(let answers):
-            if case .failed(let error) = answers.first { throw Failure(description: error.text) }
-        default: break
+        if try replaceMarker() { return }
+        // The first client may have reached the new server just now.
+        transport.send([Command(asking: .identity)])
+        if case .answers(let answers) = try Self.nextEvent(of: transport),
+            case .identity(.server(let info)) = answers.first
+        {
+            serverInfo = info
         }
-        throw Failure(description: "a client has just changed the data-loss marker; try again")
+        guard try serverInfo.ownMarker?.cause == .declaredEmpty || serverInfo.looksNew && replaceMarker() else {
+            throw Failure(description: "a client has just changed the data-loss marker; try again")
+        }
+    }
+
+    private func replaceMarker() throws -> Bool {
+        var marker = DataLossMarker(for: serverInfo, random: .random(in: 0 ... .max), cause: .declaredEmpty)
+        // Waiting clients would take a new ID for another loss of data.
+        marker.id = serverInfo.ownMarker?.id ?? marker.id
+        transport.send([Command(marker: marker.description, insteadOf: serverInfo.marker)])
+        guard case .answers(let answers) = try Self.nextEvent(of: transport) else { return false }
+        if case .failed(let error) = answers.first { throw Failure(description: error.text) }
+        return answers == [.granted]
     }
 
     private static func nextEvent(of transport: BlockingTransport) throws -> ConnectionEvent {

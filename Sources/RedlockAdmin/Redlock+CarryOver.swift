@@ -21,7 +21,7 @@ extension Redlock {
     ///
     /// - Parameter resources: At most ``resourcesPerStatus`` resources.
     /// - Returns: The state of each resource before and after the copy.
-    package func carryOver(_ resources: [Resource], recovery: Duration) async throws(RedlockError) -> [(
+    package func carryOver(_ resources: [Resource], quarantine: Duration) async throws(RedlockError) -> [(
         before: CarryOver, after: CarryOver
     )] {
         let keys = try resources.map(configuration.key)
@@ -30,7 +30,7 @@ extension Redlock {
                 CarryOver(
                     key, reports.map { $0 == .failure(NodeError.tooLong.failure) ? KeyReport() : try? $0.get() },
                     lists: lists,
-                    recovery: Nanoseconds(recovery))
+                    quarantine: Nanoseconds(quarantine))
             }
         }
         let before = await states()

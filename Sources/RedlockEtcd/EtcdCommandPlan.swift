@@ -64,7 +64,7 @@ extension EtcdCommandPlan {
         case (.ask(.value), nil): self.init(reading: command.key, at: EtcdKeys.value(command.key))
         case (.write(let value, let milliseconds), nil):
             self.init(writing: value, to: command.key, seconds: milliseconds.map(Self.seconds))
-        case (.ask(.identity), nil):
+        case (.ask(.identity), nil), (.ask(.persistence), nil):
             self.init(request: identity) { result, date in
                 let id = result["header"]?.identifier("cluster_id") ?? ""
                 return .answer(.identity(.server(ServerInfo(cluster: id, read: result, date: date))))

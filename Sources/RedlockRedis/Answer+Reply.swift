@@ -52,7 +52,7 @@ extension Answer {
         case .clock: self = Self.clock(of: replies[0])
         case .key: self = Self.key(of: replies)
         case .value: self = Self.key(of: replies + [.null, .null, .null])
-        case .identity:
+        case .identity, .persistence:
             do { self = .identity(try ServerInfoReader.handshake(replies)) } catch {
                 self = .failed(.other, error.reason)
             }
@@ -121,6 +121,7 @@ extension Question {
         switch self {
         case .clock: 1
         case .identity: ServerInfoReader.probeReplies
+        case .persistence: ServerInfoReader.probeReplies + ServerInfo.Persistence.commands.count
         case .key: 4
         case .value: 2
         }

@@ -5,12 +5,13 @@ internal import RedlockCore
 struct AnswerReader {
     /// A command that has been sent and is waiting for its reply.
     struct Expectation {
-        /// The command's operation; nil for the `GET` of the data-loss marker that ``MarkerCheck`` needs.
+        /// The command's operation; nil for the reads that ``MarkerCheck`` needs.
         let operation: Command.Operation?
-        /// The number of commands that the reply answers: 1, or more for a ``BatchScript``.
+        /// The number of commands that the reply answers: 1, or more for a ``BatchScript``. For the reads of a
+        /// ``MarkerCheck``, the number of replies.
         let count: Int32
 
-        var isVerb: Bool { if case .verb = operation { true } else { false } }
+        var verb: Verb? { if case .verb(let verb) = operation { verb } else { nil } }
 
         init(_ operation: Command.Operation?, count: Int = 1) {
             self.operation = operation
@@ -32,11 +33,11 @@ struct AnswerReader {
     private(set) var takesBatches = true
     var markerCheck: MarkerCheck?
 
-    /// Records a `GET` of the data-loss marker as pending, if lock commands were sent since the last such `GET`.
-    /// Returns true if the caller must now send the `GET`.
+    /// Records the reads of the ``MarkerCheck`` as pending, if lock commands were sent since the last ones. Returns
+    /// true if the caller must now send them.
     mutating func expectMarkerIfNeeded() -> Bool {
-        guard expected.last(where: { $0.isVerb || $0.operation == nil })?.isVerb == true else { return false }
-        expected.append(Expectation(nil))
+        guard expected.last(where: { $0.verb != nil || $0.operation == nil })?.verb != nil else { return false }
+        expected.append(Expectation(nil, count: markerCheck?.readsEvictions == true ? 2 : 1))
         return true
     }
 
@@ -44,7 +45,7 @@ struct AnswerReader {
     /// out a data loss.
     private mutating func add(_ answer: Answer, to answers: inout [Answer]) {
         guard markerCheck != nil else { return answers.append(answer) }
-        markerCheck?.add(answer, needsCheck: expected[oldest].isVerb, to: &answers)
+        markerCheck?.add(answer, of: expected[oldest].verb, to: &answers)
     }
 
     /// Arranges to discard the reply to the next command that is sent. Returns false if an earlier reply is still
@@ -83,7 +84,11 @@ struct AnswerReader {
             readBatch(reply, of: verb, count: Int(expected[oldest].count), into: &answers)
         case .verb(let verb):
             add(Answer(reply, to: verb), to: &answers)
-        case nil: try markerCheck?.compare(reply, passingTo: &answers)
+        case nil where expected[oldest].count == 1:
+            try markerCheck?.compare(marker: reply, stats: nil, passingTo: &answers)
+        case nil:
+            guard let marker = gathered.popLast() else { return gathered.append(reply) }
+            try markerCheck?.compare(marker: marker, stats: reply, passingTo: &answers)
         case .write: add(reply == .ok ? .granted : .failed(NodeError(reply)), to: &answers)
         case .replaceMarker:
             switch reply {
@@ -95,11 +100,8 @@ struct AnswerReader {
             gathered.append(reply)
             guard gathered.count == question.replies else { return }
             let answer = Answer(gathered, to: question)
-            // The `identity` question also reads the data-loss marker. If the marker has changed, answers that still
-            // await the ``MarkerCheck`` are unsafe, so the connection closes. Later answers are safe, because the
-            // `identity` answer tells the engine about the change first.
-            if case .identity = answer {
-                try markerCheck?.compare(gathered[ServerInfoReader.markerReply], passingTo: &answers)
+            if case .identity(let handshake) = answer {
+                try markerCheck?.compare(probe: gathered, showing: handshake, passingTo: &answers)
             }
             add(answer, to: &answers)
             gathered = []

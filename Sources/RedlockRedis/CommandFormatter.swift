@@ -177,6 +177,8 @@ package struct CommandFormatter {
             switch question {
             case .clock: [["TIME"].words]
             case .identity: ServerInfoReader.probe(markerKey: keys.marker)
+            case .persistence:
+                ServerInfoReader.probe(markerKey: keys.marker) + ServerInfo.Persistence.commands.map(\.words)
             case .key: Self.questions(about: command.key)
             case .value: [["GET"].words + [command.key], ["PTTL"].words + [command.key]]
             }

@@ -36,4 +36,12 @@ package struct InfoText {
 
     /// Whether the server is a replica; nil if it does not report its role.
     package var isReplica: Bool? { self["role"].map { $0 == "slave" || $0 == "replica" } }
+
+    /// The fields of each replica that is `online`, such as `lag=0`; nil if the server does not list its replicas.
+    var onlineReplicas: [[Substring]]? {
+        guard let count = self["connected_slaves"].flatMap({ UInt8($0) }) else { return nil }
+        return (0..<count).compactMap { self["slave\($0)"]?.split(separator: ",") }.filter {
+            $0.contains("state=online")
+        }
+    }
 }

@@ -1,32 +1,67 @@
 internal import RedlockCore
 
-/// Discards grants that a server issued just after `FLUSHALL`.
+/// Discards grants that a server issued just after `FLUSHALL` or an eviction.
 ///
-/// `FLUSHALL` does not close connections, and the next periodic check of the server may be a second away. The rule:
-/// *every socket write that contains lock commands ends with a read of the data-loss marker, and the answers to those
-/// commands are delivered only if the marker has not changed.* Otherwise the connection is closed, and the next
-/// handshake reveals the data loss. The read needs no extra round trip, and is shared by all commands in the write.
+/// Neither closes a connection, and the next probe may be a second away. The rule: *every socket write that contains
+/// lock commands ends with a read of the data-loss marker, and of `evicted_keys` if the server can evict. The answers
+/// to those commands are delivered only if both are as in the last probe.* The reads need no extra round trip, and are
+/// shared by all commands in the write.
+///
+/// If only the marker has changed, the connection is closed, and the next handshake reveals the data loss. A full cache
+/// evicts all the time, and holders must still be able to renew. So after an eviction the connection stays open, and
+/// only the answers that a lost key could explain become errors, until the next probe starts the quarantine.
 struct MarkerCheck {
-    /// The reply to the last read of the data-loss marker.
-    private var marker: Reply
-    /// The answers that are held back until the next read of the data-loss marker.
-    private var withheld: [Answer] = []
+    private static let evicted = Answer.failed(.other, "the server is evicting keys, because its memory is full")
 
-    init(marker: Reply) { self.marker = marker }
+    /// The reply to the last probe's read of the data-loss marker.
+    private var marker: Reply
+    private var evictions: Int64?
+    /// Whether lock commands must also be followed by `INFO stats`.
+    private(set) var readsEvictions: Bool
+    /// The answers that are held back until the next read of the data-loss marker.
+    private var withheld: [(answer: Answer, mayFollowLoss: Bool)] = []
+
+    init(marker: Reply, handshake: Handshake) {
+        let info = try? handshake.primary.get()
+        self.marker = marker
+        evictions = info?.evictions
+        readsEvictions = info?.evictionPolicy != nil && evictions != nil
+    }
 
     /// Appends the answer to `answers`, or holds it back until the data-loss marker has been checked. The order of the
     /// answers is preserved.
-    mutating func add(_ answer: Answer, needsCheck: Bool, to answers: inout [Answer]) {
-        if needsCheck || !withheld.isEmpty { withheld.append(answer) } else { answers.append(answer) }
+    ///
+    /// - Parameter verb: The lock command that is answered; nil for other commands, which need no check.
+    mutating func add(_ answer: Answer, of verb: Verb?, to answers: inout [Answer]) {
+        guard verb != nil || !withheld.isEmpty else { return answers.append(answer) }
+        let mayFollowLoss =
+            switch (verb, answer) {
+            case (.acquire, .granted), (.acquire, .tooLow), (.extend, .missing), (.extend, .refused): true
+            default: false
+            }
+        withheld.append((answer, mayFollowLoss))
     }
 
-    /// Delivers the answers that were waiting for this read of the data-loss marker. If the marker has changed, such
-    /// answers are unsafe, so this method throws.
-    mutating func compare(_ reply: Reply, passingTo answers: inout [Answer]) throws(ReplyReader.ProtocolError) {
-        guard withheld.isEmpty || reply == marker else { throw .markerChanged }
-        marker = reply
-        answers += withheld
+    /// Delivers the answers that were waiting for these reads. Throws if only the marker has changed.
+    ///
+    /// - Parameter stats: The reply to `INFO stats`; nil if it was not sent.
+    mutating func compare(marker: Reply, stats: Reply?, passingTo answers: inout [Answer])
+        throws(ReplyReader.ProtocolError)
+    {
+        let hasEvicted = stats.map { ServerInfoReader.evictions(in: $0) != evictions } ?? false
+        guard withheld.isEmpty || hasEvicted || marker == self.marker else { throw .markerChanged }
+        for (answer, mayFollowLoss) in withheld { answers.append(hasEvicted && mayFollowLoss ? Self.evicted : answer) }
         withheld.empty()
+    }
+
+    /// Checks the withheld answers by the replies to a probe, and compares later reads with that probe. Later answers
+    /// are safe, because the probe's answer tells the engine about a change first.
+    mutating func compare(probe replies: [Reply], showing handshake: Handshake, passingTo answers: inout [Answer])
+        throws(ReplyReader.ProtocolError)
+    {
+        let marker = replies[ServerInfoReader.markerReply]
+        try compare(marker: marker, stats: replies[ServerInfoReader.statsReply], passingTo: &answers)
+        self = MarkerCheck(marker: marker, handshake: handshake)
     }
 }
 

@@ -108,11 +108,9 @@ final class RedisNodeConnection {
     }
 
     /// Marks the handshake if a failover could go unnoticed. That is possible if the Sentinels or the cluster list
-    /// a replica that is not replicating from this primary. A server that they name also never counts as alone.
+    /// a replica that is not replicating from this primary.
     private func addingKnownReplicas(to handshake: Handshake) -> Handshake {
         guard case .server(var serverInfo) = handshake, let servers else { return handshake }
-        // Sentinels can choose a former replica that has restarted as a primary, which leaves no trace on that server.
-        serverInfo.hasAlwaysBeenAlone = false
         guard let shown = serverInfo.replicas, shown.following < known.replicas else { return .server(serverInfo) }
         if case .sentinel(let name, _) = address.topology {
             known.sentinelWatch.keepAsking { [address, known] in SentinelLookup(of: name, at: address, known: known) }

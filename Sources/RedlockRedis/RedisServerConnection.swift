@@ -70,7 +70,7 @@ final class RedisServerConnection {
         // Send PING before the server info queries. If the server rejects all commands, the reply to PING says why.
         var commands = address.sessionCommands + [["PING"]]
         if let name = identity.connectionName { commands.append(["CLIENT", "SETNAME", name]) }
-        askInHandshake(commands.map { $0.words } + ServerInfoReader.handshake(markerKey: keys.marker))
+        askInHandshake(commands.map { $0.words } + ServerInfoReader.probe(markerKey: keys.marker))
         redirects?.onReplies = { [self] in receive(from: $0) }
         socket.open(
             onReplies: { [self] reader throws(ReplyReader.ProtocolError) in
@@ -118,7 +118,10 @@ final class RedisServerConnection {
     }
 
     func flush() {
-        if let markerRead, answerReader.expectMarkerIfNeeded() { write(markerRead) }
+        if let markerRead, answerReader.expectMarkerIfNeeded() {
+            write(markerRead)
+            if answerReader.markerCheck?.readsEvictions == true { write(formatter.format(ServerInfoReader.stats)) }
+        }
         socket.flush()
     }
 
@@ -159,7 +162,8 @@ extension RedisServerConnection {
             self.opening = nil
             connectors.hasWorked = true
             if markerRead != nil {
-                answerReader.markerCheck = MarkerCheck(marker: opening.infoReplies[ServerInfoReader.markerReply])
+                let marker = opening.infoReplies[ServerInfoReader.markerReply]
+                answerReader.markerCheck = MarkerCheck(marker: marker, handshake: handshake)
             }
             handler(.connected(handshake))
         } catch {

@@ -6,21 +6,20 @@ internal import RedlockPlatform
 /// Redis-compatible servers and proxies omit some fields, and users may lack permissions. A value that is unavailable
 /// or invalid is nil.
 package enum ServerInfoReader {
-    /// Returns the commands of a probe, the periodic check of an open connection. INFO is sent once per section,
-    /// because Redis before 7.0 accepts only one section at a time.
+    /// Returns the commands of a handshake, and of a probe, the periodic check of an open connection. INFO is sent once
+    /// per section, because Redis before 7.0 accepts only one section at a time.
     package static func probe(markerKey: [UInt8]) -> [[[UInt8]]] {
         [["INFO", "server"], ["INFO", "replication"], ["TIME"]].map(\.words) + [["GET"].words + [markerKey]]
+            + [stats, ["INFO", "memory"]].map(\.words)
     }
 
-    /// Returns the commands of a handshake: the commands of a probe, plus `INFO memory`, which is needed only when
-    /// connecting.
-    package static func handshake(markerKey: [UInt8]) -> [[[UInt8]]] {
-        probe(markerKey: markerKey) + [["INFO", "memory"].words]
-    }
+    /// The command whose reply has `evicted_keys`.
+    static let stats = ["INFO", "stats"]
 
-    static let probeReplies = 4
-    /// The index of the reply that contains the data-loss marker.
+    static let probeReplies = 6
+    /// The indices of the replies that contain the data-loss marker and `evicted_keys`.
     static let markerReply = 3
+    static let statsReply = 4
 
     /// The server cannot serve commands yet. Retry later.
     package struct NotReady: Error, Hashable {
@@ -39,8 +38,7 @@ package enum ServerInfoReader {
 
     /// Parses the server's identity, role, clock and replicas. Throws if the server cannot serve commands yet.
     ///
-    /// - Parameter replies: The replies to the commands of ``probe(markerKey:)`` or ``handshake(markerKey:)``, in the
-    ///   same order.
+    /// - Parameter replies: The replies to the commands of ``probe(markerKey:)``, in the same order.
     package static func handshake(_ replies: [Reply]) throws(NotReady) -> Handshake {
         let info = info(in: replies)
         guard info.mode != "sentinel" else {
@@ -68,6 +66,10 @@ package enum ServerInfoReader {
         serverInfo.replicas = replicas(info)
         if let policy = info["maxmemory_policy"], policy != "noeviction", info["maxmemory"] != "0" {
             serverInfo.evictionPolicy = InfoText.printable(policy)
+        }
+        serverInfo.evictions = info["evicted_keys"].flatMap { Int64($0) }
+        if replies.count == Question.persistence.replies {
+            serverInfo.persistence = ServerInfo.Persistence(info, settings: replies.suffix(2))
         }
         return .server(serverInfo)
     }
@@ -105,8 +107,16 @@ extension ServerInfoReader {
     /// The data-loss marker is skipped. Anybody may have written it, so its text must not be parsed as `INFO` fields.
     package static func info(in replies: [Reply]) -> InfoText {
         var info = InfoText("")
-        for case .text(let text) in replies.prefix(2) + replies.dropFirst(probeReplies) { info.add(text) }
+        for case .text(let text) in replies.prefix(2) + replies.dropFirst(markerReply + 1) { info.add(text) }
         return info
+    }
+
+    /// Finds `evicted_keys` in the reply to ``stats``. Skips the other fields, because this runs for every batch.
+    static func evictions(in reply: Reply) -> Int64? {
+        guard case .text(let text) = reply else { return nil }
+        let field = "evicted_keys:".utf8
+        let line = text.utf8.split(separator: UInt8(ascii: "\n")).first { $0.starts(with: field) }
+        return line.flatMap { Int64(String(decoding: $0.dropFirst(field.count).prefix { $0 != 0x0d }, as: UTF8.self)) }
     }
 
     private static func readIdentity(_ info: InfoText, into serverInfo: inout ServerInfo) {
@@ -119,11 +129,6 @@ extension ServerInfoReader {
         // only at a restart. So combine it with `master_replid2`, which changes at a promotion: it is set to the former
         // primary's replication ID.
         let former = word(info["master_replid2"]).flatMap { $0.allSatisfy { $0 == "0" } ? nil : $0 }
-        // A missing field proves nothing, because managed services hide some. Nor is `master_replid2` enough: Redis
-        // also clears it when it creates or frees its replication backlog.
-        serverInfo.hasAlwaysBeenAlone =
-            info.mode == "standalone" && former == nil && word(info["master_replid2"]) != nil
-            && info["repl_backlog_active"] == "0" && info["master_repl_offset"] == "0"
         // Redis clears `master_replid2` after an hour without replicas, which must not look like a data loss. So fall
         // back to the incarnation ID in the data-loss marker, if `run_id` has not changed.
         let recorded = serverInfo.marker.flatMap { DataLossMarker($0)?.incarnation }.flatMap {
@@ -144,10 +149,7 @@ extension ServerInfoReader {
     /// A replica behind a network partition stays `online` while its lag grows. A promoted replica leaves the list at
     /// once.
     private static func replicas(_ info: InfoText) -> ServerInfo.Replicas? {
-        guard let count = info["connected_slaves"].flatMap({ UInt8($0) }) else { return nil }
-        let online = (0..<count).compactMap { info["slave\($0)"]?.split(separator: ",") }.filter {
-            $0.contains("state=online")
-        }
+        guard let online = info.onlineReplicas else { return nil }
         let following = online.count { $0.contains("lag=0") || $0.contains("lag=1") }
         return ServerInfo.Replicas(following: following, lagging: online.count - following)
     }

@@ -48,7 +48,7 @@ extension SQLCommandPlan {
             self.init(statements: [.replaceMarker(text, insteadOf: old ?? "")]) {
                 $0[0].changed > 0 ? .granted : .refused()
             }
-        case .ask(.identity): self = .serverInfo
+        case .ask(.identity), .ask(.persistence): self = .serverInfo
         case .ask(.key): self.init(reading: command.key)
         }
     }

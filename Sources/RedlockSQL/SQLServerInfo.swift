@@ -33,6 +33,7 @@ extension Handshake {
             clock: Answer.clock(microseconds: row[4].flatMap { Int64($0) }).wallClock,
             marker: row[3] == "" ? nil : row[3])
         serverInfo.isReplica = row[1] == "1"
+        serverInfo.persistence = .init(isDurable ? .everyWrite : .never)
         if !isDurable { serverInfo.remarks = [Self.notDurable] }
         if holdsCommits { serverInfo.remarks.append(SQLServer.standbyMissing) }
         self = .server(serverInfo)

@@ -449,8 +449,9 @@ extension InMemoryNodes.Node {
     func handshake(at now: InMemoryNodes.Moment, index: Int, keepsKeys: Bool) -> Handshake {
         let name = "memory-\(index + 1)"
         let clock = Nanoseconds(now.wall + clockLead)
-        return .server(
-            ServerInfo(name: name, incarnation: "\(keepsKeys ? 1 : run)", clock: clock, marker: stored.marker))
+        var info = ServerInfo(name: name, incarnation: "\(keepsKeys ? 1 : run)", clock: clock, marker: stored.marker)
+        info.persistence = .init(keepsKeys ? .everyWrite : .never)
+        return .server(info)
     }
 
     /// Executes a command, and returns its answer.

@@ -201,7 +201,7 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
             switch requests[answered].request {
             case .shakeHands:
                 output.handshake = state.nodes[node].handshake(at: now, index: node, keepsKeys: shared.keepsKeys)
-            case .command(let command, _) where command.operation == .ask(.identity):
+            case .command(let command, _) where [.ask(.identity), .ask(.persistence)].contains(command.operation):
                 output.answers.append(
                     .identity(state.nodes[node].handshake(at: now, index: node, keepsKeys: shared.keepsKeys)))
             case .command(let command, let key):

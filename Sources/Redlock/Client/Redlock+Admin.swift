@@ -43,6 +43,11 @@ extension Redlock {
         await driver(for: key).adminRequest(request)
     }
 
+    /// Reads each node's data-loss marker now, instead of at the next regular probe.
+    package func probeNodes() async {
+        for driver in drivers { _ = await driver.adminRequest(.send([Command(asking: .identity)])) }
+    }
+
     package func votes(_ votes: [Vote]) -> [NodeVote] { driver.votes(votes) }
 
     package func vote(_ failure: Vote.Failure, of node: Int) -> NodeVote { driver.nodeVote(.failed(failure), of: node) }

@@ -13,31 +13,20 @@ extension Redlock {
         /// TTL, because the lock is renewed.
         public var ttl = Duration(Settings.defaultTTL)
 
-        /// The time for which a node grants no new locks after a possible data loss. Default: 3 s for requests
-        /// (`withLock`, `acquire`), and 36 to 66 s for jobs (`lead`, `once`, schedules).
+        /// The time for which a node grants no new locks after a possible data loss. Default: 36 s, and up to 66 s for
+        /// a call with a TTL above 30 s.
         ///
-        /// The quarantine begins when the first client detects a restart, a failover or a `FLUSHALL`. That client
-        /// records the data loss under the key `redlock:node` (after the ``keyPrefix``). During the quarantine, holders
-        /// restore their keys, and calls wait instead of failing.
+        /// The quarantine outlasts every lease that the node may have lost, provided that the clients of a lock use the
+        /// same TTL, or at most 30 s. It begins when the first client detects a restart, a failover, a `FLUSHALL`, an
+        /// eviction, or a new server that was not initialized. That client records the time under the key
+        /// `redlock:node` (after the ``keyPrefix``). Holders restore their keys meanwhile, and keep working.
         ///
-        /// The node is not fully trusted until 36 s after the quarantine began. Until then, a request counts the node's
-        /// vote only if every responding node grants the lock. A job counts the vote only if all nodes grant the lock.
+        /// If too few other nodes remain, calls throw `unavailable`. Jobs, leaders, and a client that has not yet had a
+        /// grant wait for the end of the quarantine instead.
         ///
-        /// An attempt to acquire a lock fails if it outlasts the shortest quarantine.
-        ///
-        /// **A second holder is possible if nodes lose a holder's key, and the holder does not restore it within the
-        /// shortest quarantine among the clients of that lock.** ``Quarantine/fixed(_:)`` can rule that out.
-        ///
-        /// The quarantine is modelled on the grace period of NFS (RFC 7530, section 9.6.2).
+        /// A lease is valid for at most as long as the quarantine covers, from its last grant or renewal: by default
+        /// 60 s, or the TTL of its acquisition if that is shorter, but at least 30 s.
         public var quarantine = Quarantine.automatic
-
-        /// The durations for `Quarantine.automatic`. The `redlock` program overrides them to give every lock the longer
-        /// quarantine of a job.
-        package var automaticQuarantine = Settings.standard.quarantineTimes
-
-        /// Whether `withLock`, `acquire` and their variants are treated as requests or as jobs. Jobs have a longer
-        /// quarantine.
-        package var workload = Workload.request
 
         /// Whether this client watches the wall clocks of the nodes and of this machine. Default true.
         ///
@@ -68,10 +57,6 @@ extension Redlock {
         /// A late node gets no new attempts until it has caught up, but its replies still count. A call waits up to six
         /// times this timeout for late replies, limited to `max(3 s, nodeTimeout)`. Automatic renewals wait as long as
         /// the lease is valid.
-        ///
-        /// For safety, keep the timeout above the slowest node's usual latency. After other nodes have lost data, the
-        /// slowest node may be the only one that still has a holder's key. A request then waits only
-        /// `max(500 ms, nodeTimeout)` for that node to answer that the lock is held.
         ///
         /// The timeout covers one round trip. If the node list has a SQL server, a command may take three times as
         /// long, because it waits for the transaction in progress. With etcd it may take four times as long.
@@ -124,7 +109,8 @@ extension Redlock {
 
         /// The time that a holder gets to stop its work. A lease that was not renewed is reported as lost this long
         /// before it expires. Default nil: a tenth of the TTL. The range is 0 to half of the TTL, and a longer margin
-        /// is capped. If ``maximumHold`` is shorter than the TTL, these fractions apply to the maximum hold instead.
+        /// is capped. If ``maximumHold`` or the time that the ``quarantine`` covers is shorter than the TTL, these
+        /// fractions apply to that time instead.
         public var lossMargin: Duration?
 
         /// The longest time that a lease may be held, renewals included; at least 10 ms. Default nil: no limit, so a
@@ -262,7 +248,7 @@ extension Redlock.Configuration {
         settings.lossMargin = lossMargin.map { Nanoseconds($0) }
         settings.watchesClocks = watchesClocks
         settings.quarantines = quarantine != .off
-        settings.quarantineTimes = quarantineTimes
+        settings.quarantineLength = quarantineLength
         return settings
     }
 

@@ -1,4 +1,4 @@
-internal import RedlockIO
+package import RedlockIO
 
 extension Redlock.Configuration {
     /// The user name and password for one node; see ``credentials``.
@@ -27,10 +27,13 @@ extension Redlock.Configuration {
     /// credentials never change.
     func source(of address: NodeAddress) -> CredentialRefresher.Source? {
         if let path = address.passwordFile { return .file(path, user: address.user) }
-        guard let credentials else { return nil }
-        return .closure {
-            let found = try await credentials(address.description)
-            return Secret(user: found?.user ?? address.user, password: found?.password ?? address.password)
-        }
+        guard credentials != nil else { return nil }
+        return .closure { try await secret(of: address) }
+    }
+
+    /// Returns what the ``credentials`` closure provides for a node, completed from the node's URL.
+    package func secret(of address: NodeAddress) async throws -> Secret {
+        let found = try await credentials?(address.description)
+        return Secret(user: found?.user ?? address.user, password: found?.password ?? address.password)
     }
 }

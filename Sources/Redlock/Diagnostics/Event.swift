@@ -111,10 +111,8 @@ extension Redlock {
         package var expiresIn: Duration?
         /// The time until the next attempt. Zero or more.
         package var retryIn: Duration?
-        /// The node's remaining quarantine time for requests. Zero or more.
+        /// The node's remaining quarantine time for the client's TTL. Zero or more.
         package var quarantineEndsIn: Duration?
-        /// The remaining quarantine time for jobs and leaders with the client's TTL.
-        package var jobQuarantineEndsIn: Duration?
         /// How long this process was stopped, starved of CPU or suspended: 50 ms or more. Nil unless that explains the
         /// event.
         package var pause: Duration?
@@ -142,8 +140,7 @@ extension Redlock.Event: CustomStringConvertible {
             ("token", proposedFencingToken?.description),
             ("expires in", expiresIn?.millisecondsText),
             ("retrying in", retryIn?.millisecondsText),
-            ("requests wait", quarantineEndsIn?.secondsText),
-            ("jobs and leaders wait at least", jobQuarantineEndsIn?.secondsText),
+            ("ends in", quarantineEndsIn?.secondsText),
             ("waited", waited?.millisecondsText),
             ("held for", held?.millisecondsText),
         ]

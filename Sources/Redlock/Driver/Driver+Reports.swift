@@ -158,8 +158,7 @@ extension Driver {
             event = about(.nodeResponsive, node: node)
         case .quarantined(let node, let quarantine):
             event = about(.nodeQuarantined, node: node)
-            event?.quarantineEndsIn = until(quarantine.until)
-            event?.jobQuarantineEndsIn = until(jobQuarantines.end(of: quarantine, for: .job))
+            event?.quarantineEndsIn = until(quarantine.since + quarantineLength)
             event?.reason = quarantine.message
         case .sameServer(let node, let first):
             event = about(.sameServer, node: node)
@@ -180,7 +179,7 @@ extension Driver {
         case .evicts(let node, let policy):
             event = about(.nodeEvicts, node: node)
             event?.reason =
-                "the node evicts keys when its memory is full (\(policy)), so two clients can hold the same lock; set maxmemory-policy to noeviction"
+                "the node evicts keys when its memory is full (\(policy)), and locks pause or are lost when it does; set maxmemory-policy to noeviction"
         case .releaseDropped(let node):
             event = about(.releaseDropped, node: node)
         case .overloaded:

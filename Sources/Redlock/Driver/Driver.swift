@@ -75,8 +75,8 @@ final class Driver: @unchecked Sendable {
     private let inbox: Locked<Inbox>
     /// The node names, as shown in errors and events.
     let nodes: [String]
-    /// The quarantine times of a job with the client's TTL, for events.
-    let jobQuarantines: QuarantineTimes
+    /// The quarantine for the client's TTL, for events.
+    let quarantineLength: Nanoseconds
     private let transport: any Transport
     private var engine: Engine
     private var wallClock: WallClockBesideBoot
@@ -127,7 +127,7 @@ final class Driver: @unchecked Sendable {
         _ transport: any Transport, nodes: [String], loop: EventLoop, policy: Policy, ttl: Nanoseconds,
         observers: Observers
     ) {
-        jobQuarantines = policy.times.raised(for: .job.outlasting(ttl))
+        quarantineLength = policy.quarantine.forTTL(ttl)
         self.transport = transport
         self.nodes = nodes
         inbox = Locked(Inbox(nodes: nodes.count, gatheringTime: loop.time.timing.gatheringTime))

@@ -69,6 +69,10 @@ extension Redlock {
 extension Redlock.Lease {
     /// The time when the lease expires. Until then, no other client that follows the protocol holds the lock. Each
     /// renewal updates this time.
+    ///
+    /// A lease with a long TTL is valid only for the time that ``Redlock/Configuration/quarantine`` covers, by default
+    /// at most 60 s. Even without automatic renewal, the client then confirms the keys every 5 s, which moves this time
+    /// forward until they expire.
     public var validUntil: ContinuousClock.Instant {
         driver.clock.time(of: state.validUntil)
     }
@@ -164,7 +168,8 @@ extension Redlock.Lease: CustomStringConvertible {
 
 extension Redlock.Lease {
     /// Extends the lease to a whole TTL from now, minus the allowance for clock drift. The validity never becomes
-    /// shorter, and the lease is never held for longer than ``Redlock/Configuration/maximumHold``.
+    /// shorter, and the lease is never held for longer than ``Redlock/Configuration/maximumHold``. For a long TTL, see
+    /// ``validUntil``.
     ///
     /// - Parameter ttl: 10 ms to 24 hours; nil for the TTL that the lease was acquired with.
     /// - Returns: The new expiry time.

@@ -113,8 +113,14 @@ extension Redlock.Lease {
     /// The call also waits for the slower nodes to answer or time out, for at most a tenth of the TTL. A cancelled task
     /// stops waiting and still gets the ticket.
     ///
+    /// No process restores a ticket's key, and the quarantine covers only a TTL of up to 60 s. With a longer TTL, the
+    /// call therefore waits up to 10 s until a quorum has the key on disk and on its replicas, and cannot evict it.
+    /// Redis needs `appendonly yes` for that. The check is skipped if you have set
+    /// ``Redlock/Configuration/quarantine``. If the check fails, this process still holds the lease.
+    ///
     /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not
     ///   be extended, or with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.
+    ///   If the nodes cannot keep the key, the code is `invalidArgument`, and if they do not in time, `unavailable`.
     public func detach() async throws(RedlockError) -> Redlock.LeaseTicket {
         guard mode == .exclusive, !state.withLock({ $0.hasMinimumHold }) else {
             throw RedlockError(
@@ -124,6 +130,7 @@ extension Redlock.Lease {
         }
         try await extend()
         await waitForSlowerNodes()
+        try await TicketCheck(resource, ttl: Duration(ttl), of: redlock)?.waitUntilKept(self)
         return try await detachWithoutExtension()
     }
 

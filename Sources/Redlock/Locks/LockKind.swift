@@ -127,7 +127,7 @@ extension Redlock.LockKind {
             request.mode = .permit(0, of: UInt16(count))
             hasFencing = false
         case .minimumHold(let minimum): request.minimumHold = Nanoseconds(minimum)
-        case .job: request.workload = .job
+        case .job: request.waitsOutQuarantine = true
         }
     }
 

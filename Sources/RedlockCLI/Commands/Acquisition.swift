@@ -52,8 +52,16 @@ final class Acquisition {
 
     private func acquire(_ resource: Resource, ttl: Duration, wait: Duration) async throws -> Int32 {
         log.beginWait(for: resource, on: redlock, heldByParent: nil)
+        let check = TicketCheck(resource, ttl: ttl, of: redlock)
+        try await check?.checkConfiguration()
         let lease = try await redlock.acquire(resource, ttl: ttl, waitingUpTo: wait, autoRenew: false)
         await lease.waitForSlowerNodes()
+        do {
+            try await check?.waitUntilKept(lease)
+        } catch {
+            await lease.release()
+            throw error
+        }
         if let problem = await write(lease) {
             await lease.release()
             try Task.checkCancellation()

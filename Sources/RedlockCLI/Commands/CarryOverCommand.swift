@@ -6,7 +6,7 @@ import RedlockIO
 import RedlockJobs
 
 /// `redlock admin carry-over`: copies long-lived keys from the old node list to the new one. These keys are job
-/// records, minimum holds (`--at-least`), and locks that would outlast a node's recovery period after a data loss.
+/// records, minimum holds (`--at-least`), and locks that would outlast a node's quarantine.
 enum CarryOverCommand {
     static let subcommand = Subcommand(
         "carry-over", operands: "[RESOURCE...]", summary: "copies job records and minimum holds to new nodes",
@@ -29,7 +29,8 @@ enum CarryOverCommand {
 
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
-        let recovery = Duration(try NodeOptions.configuration(arguments).quarantineTimes.recovery)
+        let quarantine = Duration(
+            try NodeOptions.configuration(arguments).settings.quarantineLength.outlastingDefaultTTL)
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
             let old = readOnlyClient.nodes.lists.first ?? NodeSet(first: readOnlyClient.nodes.addresses.count)
             let named = arguments.operands
@@ -46,11 +47,11 @@ enum CarryOverCommand {
             let names = found.names.filter { name in
                 named.isEmpty || named.contains(RecordKey.lock(of: name) ?? name)
             }
-            return try await copy(names, redlock: readOnlyClient.redlock, recovery: recovery)
+            return try await copy(names, redlock: readOnlyClient.redlock, quarantine: quarantine)
         }
     }
 
-    private static func copy(_ names: [[UInt8]], redlock: Redlock, recovery: Duration) async throws
+    private static func copy(_ names: [[UInt8]], redlock: Redlock, quarantine: Duration) async throws
         -> Int32
     {
         var complete = 0
@@ -66,7 +67,7 @@ enum CarryOverCommand {
         let names = names.filter { RecordKey.lock(of: $0) == nil }
         for start in stride(from: 0, to: names.count, by: keysPerStep) {
             let resources = names.dropFirst(start).prefix(keysPerStep).map { Resource(bytes: $0) }
-            for (resource, state) in zip(resources, try await redlock.carryOver(resources, recovery: recovery)) {
+            for (resource, state) in zip(resources, try await redlock.carryOver(resources, quarantine: quarantine)) {
                 if case .unconfirmed = state.before {
                     Console.complain(
                         "redlock admin carry-over: '\(resource)' was read from a minority of the nodes because others are unavailable; if it is stale, use `redlock break`"

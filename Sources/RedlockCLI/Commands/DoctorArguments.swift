@@ -29,7 +29,7 @@ struct DoctorArguments: Sendable {
         var expected = Expectations()
         expected.ttl = Nanoseconds(clients.ttl)
         var settings = clients.settings
-        settings.quarantineTimes = settings.quarantineTimes.raised(for: .job.outlasting(expected.ttl))
+        settings.quarantineLength = .fixed(settings.quarantineLength.forTTL(expected.ttl))
         expected.policy = Policy(settings, stores: stores ?? [.redis])
         expected.timeout =
             try arguments.time("time-limit", Self.timeoutLimits).map { Nanoseconds($0) } ?? .seconds(10)

@@ -17,6 +17,7 @@ enum TicketCommands {
         notes: """
             The lock is not renewed, and stays held for its ttl if the script dies.
             If a step outlasts the ttl, another client can acquire the lock. Prefer `run`.
+            A ttl above 60s needs nodes that keep the key on disk and do not evict it.
             exit: as `redlock run`; 74 if the ticket cannot be written. example:
               ticket=$(redlock acquire deploy) && ./deploy &&
                 redlock release "$ticket"
@@ -82,6 +83,13 @@ enum TicketCommands {
         try await withTicket(arguments) { redlock, ticket in
             let lease = try await redlock.adopt(ticket, autoRenew: false)
             await lease.waitForSlowerNodes()
+            do throws(RedlockError) {
+                try await TicketCheck(ticket.resource, ttl: ticket.ttl, of: redlock)?.waitUntilKept(lease)
+            } catch {
+                guard lease.isValid else { throw error }
+                // The ticket exists already, and a refusal would not make it safer.
+                Console.complain("redlock: the lock was extended, but \(error.message)")
+            }
             _ = try await lease.detachWithoutExtension()
         }
     }
@@ -112,9 +120,6 @@ enum TicketCommands {
             throw UsageError("invalid ticket; expected the output of `redlock acquire`")
         }
         var configuration = try ClientOptions.configuration(arguments)
-        // An attempt must finish within the shortest quarantine, so lengthen that quarantine to give slow connections
-        // more time. This does not delay `extend` or `release`, because a quarantine blocks only new locks.
-        configuration.automaticQuarantine.shortest = configuration.automaticQuarantine.job
         if !arguments.has("connect-timeout") { configuration.connectTimeout = connectTimeout }
         let prefix = ticket.keyPrefix
         if prefix != configuration.keyPrefixBytes {

@@ -34,9 +34,6 @@ struct Diagnosis: Sendable {
             findings.append(own)
         }
         let away = Set(findings.filter(\.costsVote).flatMap(\.nodes))
-        if !away.isEmpty {
-            findings += SetFindings.recovering(reports.filter { !away.contains($0.node) }, expected: expected)
-        }
         var counted: Set<String> = []
         // Give each server one vote. A node that reports no run_id is assumed to be a separate server.
         voters = reports.map { (node: $0.node, server: $0.server?.runID ?? $0.node) }

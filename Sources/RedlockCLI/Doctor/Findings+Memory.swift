@@ -51,7 +51,7 @@ extension NodeFindings {
             ]
         }
         var findings: [Finding] = []
-        if let quarantine = server.quarantine, quarantine.reason != .recovering {
+        if let quarantine = server.quarantine {
             let left = server.quarantineLeft.secondsText
             // The advice below, to take a lock, must not be given for a new server. The operator may plan to point a
             // node's address at this server, which is safe only if the server has never granted a lock.
@@ -60,14 +60,16 @@ extension NodeFindings {
                 Finding(
                     .note, code: .inQuarantine,
                     seen: isNew
-                        ? "the server or the key prefix is new, empty, or unused since a restart"
-                        : "the server may have lost locks in a failover, a restart or a restore",
+                        ? "the server or the key prefix is new, or has lost all its data"
+                        : "the server may have lost locks in a failover, a restart, a restore or an eviction",
                     risk: server.hasMarker
-                        ? "New jobs wait for up to \(left). Holders keep their locks."
-                        : "New jobs wait for up to \(left) after the first client has connected. Running the doctor does not start the quarantine.",
-                    change: server.hasMarker || isNew
-                        ? "Nothing. The quarantine ends by itself."
-                        : "To begin the quarantine now, take any lock on these nodes: redlock run any -- true"))
+                        ? "The node grants no new locks for \(left). Holders keep their locks."
+                        : "The node grants no new locks for \(left) after the first client has connected. Running the doctor does not start the quarantine.",
+                    change: isNew
+                        ? "If all nodes are new, run `redlock init`. Otherwise the quarantine ends by itself."
+                        : server.hasMarker
+                            ? "Nothing. The quarantine ends by itself."
+                            : "To begin the quarantine now, take any lock on these nodes: redlock run any -- true"))
         }
         if let problem = server.clockProblem {
             findings.append(
@@ -86,7 +88,7 @@ extension NodeFindings {
     /// Reports an eviction policy that may delete locks. A policy that cannot be read is reported too: managed services
     /// hide their memory settings, and most of them evict by default.
     private static func eviction(_ memory: ServerReport.Memory) -> Finding? {
-        let risk = "Locks may be deleted while they are held, and other clients can then acquire them."
+        let risk = "After each eviction, the node grants no new locks for a quarantine. Job records can be evicted."
         let change =
             "Set `maxmemory-policy noeviction`. A full server then refuses all writes, so if it is also a cache, give the "
             + "locks their own server."
@@ -100,7 +102,7 @@ extension NodeFindings {
         case (let policy?, 0):
             return Finding(
                 .note, code: .wouldEvict, seen: "the eviction policy is \(policy), but maxmemory is not set",
-                risk: "If maxmemory is ever set, locks may be deleted while they are held.", change: change)
+                risk: "If maxmemory is ever set, each eviction starts a quarantine.", change: change)
         case (let policy?, let limit):
             return Finding(
                 .warning, code: .evicts,

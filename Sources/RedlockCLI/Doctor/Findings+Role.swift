@@ -53,14 +53,14 @@ extension NodeFindings {
         guard let topology = server.topology else { return [] }
         let entries = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
         let kind = topology.shards.map { "a cluster of \($0.counting("shard"))" } ?? "a set of Sentinels"
-        let times = expected.policy.times
+        let quarantine = expected.policy.quarantine.forTTL(expected.ttl)
         let event = topology.shards == nil ? "a failover" : "a failover or a slot migration"
         var findings = [
             Finding(
                 .note, code: .topology,
                 seen: "this node is \(kind), with the locks on \(entries.joined(separator: ", "))",
                 risk: expected.policy.quarantines
-                    ? "After \(event), requests wait for \(times.request.secondsText), and jobs for \(times.job.secondsText)."
+                    ? "After \(event), the node grants no new locks for \(quarantine.secondsText)."
                     : "With the quarantine off, \(event) can let two clients hold the same lock.",
                 change: expected.policy.quarantines
                     ? "Nothing." : "Leave the quarantine on.")

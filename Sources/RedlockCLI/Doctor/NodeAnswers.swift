@@ -26,7 +26,7 @@ enum ProbeFailure: Error, Hashable, Sendable {
 struct NodeAnswers: Sendable {
     /// The commands that the doctor sends in addition to a client's normal handshake.
     static let questions = [
-        ["INFO", "cpu"], ["INFO", "stats"], ["INFO", "persistence"], ["CONFIG", "GET", "*appendfsync*"],
+        ["INFO", "cpu"], ["INFO", "persistence"], ["CONFIG", "GET", "*appendfsync*"],
     ]
 
     /// The command that reads the server's non-TLS port. Sent only on TLS connections.

@@ -139,10 +139,7 @@ struct ServerReport: Sendable {
     var access: Access?
     /// The error with which the server rejected a test `SET`, unless the cause was a missing permission.
     var refusal: String?
-    /// The node's current quarantine or recovery period, as a new client would apply it to jobs; nil if both are over.
-    ///
-    /// After a data loss, the node first grants nothing (quarantine). Then its grant counts only if all nodes grant the
-    /// lock (recovery).
+    /// The node's current quarantine, as a new client would apply it; nil if there is none.
     var quarantine: Quarantine?
     /// The reason why clients cannot identify the server, if any. They then refuse to use the node, unless their
     /// quarantine is off.

@@ -81,7 +81,7 @@ enum Probe {
         try signIn(address, connection: &connection)
         let infoReplies: [Reply]
         do {
-            infoReplies = try ask(ServerInfoReader.handshake(markerKey: keys.marker), connection: &connection)
+            infoReplies = try ask(ServerInfoReader.probe(markerKey: keys.marker), connection: &connection)
         } catch .connection(.ended) {
             throw .limitedProxy
         }

@@ -44,33 +44,18 @@ enum SetFindings {
         ]
     }
 
-    /// Warns that nodes with a recent data loss cannot vote for new jobs. Call this only if another node cannot vote,
-    /// because a job can still start if all nodes grant.
-    static func recovering(_ reports: [NodeReport], expected: Expectations) -> [Finding] {
-        reports.filter { $0.server?.quarantine != nil }.map { report in
-            Finding(
-                .warning, code: .recovering,
-                seen: "the server is new or has lost data recently, and another node cannot vote",
-                risk: "For \(expected.policy.times.recovery.secondsText) after the first client has connected, "
-                    + "this node's vote does not count for new jobs. Requests and current holders are not affected.",
-                change: "Fix the other node, or wait.", nodes: [report.node])
-        }
-    }
-
-    /// Warns if the job quarantine is too short for the TTL. Only TTLs above the default are checked.
+    /// Warns if the user has set a quarantine that is too short for the TTL. Only TTLs above the default are checked.
     static func shortQuarantine(_ expected: Expectations) -> [Finding] {
-        let quarantine = expected.policy.times.length(after: .lostData, for: .job.outlasting(expected.ttl))
-        let needed = QuarantineTimes.needed(toOutlast: expected.ttl)
+        let quarantine = expected.policy.quarantine.forTTL(expected.ttl)
+        let needed = QuarantineLength.automatic.forTTL(expected.ttl)
         guard expected.policy.quarantines, expected.ttl > Settings.defaultTTL, quarantine < needed else { return [] }
         return [
             Finding(
                 .warning, code: .shortQuarantine,
                 seen:
-                    "the job quarantine (\(quarantine.secondsText)) is too short for a TTL of \(expected.ttl.secondsText)",
+                    "the quarantine (\(quarantine.secondsText)) is too short for a TTL of \(expected.ttl.secondsText)",
                 risk: "After a restart or a failover, a job can start while a disconnected holder is still running.",
-                change:
-                    "Use --quarantine \(needed.secondsRoundedUp)s in all clients; new locks are then delayed for that long. "
-                    + "Or use the default quarantine, and a TTL of at most 60 s.")
+                change: "Use the default quarantine in all clients, or set at least \(needed.secondsText).")
         ]
     }
 

@@ -6,7 +6,7 @@ import RedlockPlatform
 /// The options of all subcommands that hold locks, and their conversion to a client configuration.
 enum ClientOptions {
     static let quarantine = Option(
-        "quarantine", value: .text("TIME|off"), help: "wait after a node loses data (36-66s; 3s if the node looks new)"
+        "quarantine", value: .text("TIME|off"), help: "wait after a node loses data (36s; up to 66s with a longer ttl)"
     )
     .orVariable(
         "REDLOCK_QUARANTINE")
@@ -26,8 +26,6 @@ enum ClientOptions {
 
     static func configuration(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration {
         var configuration = try NodeOptions.configuration(arguments)
-        configuration.automaticQuarantine.request = configuration.automaticQuarantine.job
-        configuration.workload = .job
         configuration.holder = arguments.value("holder").map { .process(adding: $0) } ?? .process
         return configuration
     }

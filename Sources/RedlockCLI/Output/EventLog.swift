@@ -34,6 +34,8 @@ struct EventLog: Sendable {
     /// The attempt of another process that was last named as the reason for waiting.
     private let lastAwaited = Locked<JobStatus.Attempt?>(nil)
     private let renewals = Locked(RenewalNotice())
+    /// Whether the terminal's last line shows the time that is left of a quarantine.
+    private let hasCountdown = Locked(false)
 
     /// Creates a log. Pass `isEndless` if the program waits for the lock indefinitely (`--forever`).
     init(format: Format, isEndless: Bool = false) {
@@ -55,6 +57,7 @@ struct EventLog: Sendable {
 
     /// Prints an event. Must not block, because it runs on the client's event loop.
     func log(_ event: Redlock.Event) {
+        if hasCountdown.withLock({ exchange(&$0, with: false) }) { Console.endProgress() }
         if event.kind == .retry { warnIfHeldByParent(event) }
         if event.kind == .acquired || event.kind == .refused { wait.withLock { $0.generation += 1 } }
         if let text = wait.withLock({ $0.notice.line(after: event, at: .now) }), let resource = event.resource {
@@ -63,6 +66,7 @@ struct EventLog: Sendable {
         switch format {
         case .quiet:
             logWarning(event)
+            showCountdown()
         case .text:
             // Skip individual votes and all attempts after the first, which would flood the output during a long wait.
             let isRepetition = event.attempt != 1 && (event.kind == .attempt || event.kind == .retry)
@@ -82,7 +86,6 @@ struct EventLog: Sendable {
             object.add("expires_in_us", value: event.expiresIn?.microseconds)
             object.add("retry_in_us", value: event.retryIn?.microseconds)
             object.add("quarantine_ends_in_us", value: event.quarantineEndsIn?.microseconds)
-            object.add("job_quarantine_ends_in_us", value: event.jobQuarantineEndsIn?.microseconds)
             object.add("waited_us", value: event.waited?.microseconds)
             object.add("held_us", value: event.held?.microseconds)
             object.add("pause_us", value: event.pause?.microseconds)
@@ -90,6 +93,15 @@ struct EventLog: Sendable {
             if !event.votes.isEmpty { object.add("votes", values: event.votes.map(\.json)) }
             Console.complain(object.text)
         }
+    }
+
+    /// Shows the time that is left of a quarantine, if this process is in the foreground of a terminal.
+    private func showCountdown() {
+        guard Console.errorsAreWatched, let left = wait.withLock({ $0.notice.quarantineLeft }),
+            tcgetpgrp(STDERR_FILENO) == getpgrp()
+        else { return }
+        hasCountdown.withLock { $0 = true }
+        Console.progress("redlock: the quarantine ends in \(Int((left / .seconds(1)).rounded(.up))) s")
     }
 
     /// Prints an event only if it deserves a warning. The quiet format uses this method.
@@ -233,7 +245,7 @@ extension EventLog {
         case .heldByAnother: "`--wait TIME` waits longer; `redlock status NAME` shows the details"
         case .unavailable, .accessDenied: "run `redlock doctor` to diagnose the nodes"
         case .expired:
-            "the nodes respond too slowly for this lock; use a longer --ttl and --quarantine, or closer nodes"
+            "the nodes respond too slowly for this lock; use a longer --ttl, or closer nodes"
         default: ""
         }
     }

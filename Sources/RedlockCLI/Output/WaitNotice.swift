@@ -65,6 +65,16 @@ struct WaitNotice: Sendable {
 
     var isBehindHolder: Bool { cause == .holder }
 
+    /// The time until enough nodes have left their quarantine; nil unless a message has named that as the cause.
+    var quarantineLeft: Duration? {
+        guard let refusal, refusal.kind == .retry, case .quarantine = cause, case .quarantine = printed?.cause else {
+            return nil
+        }
+        let usable = refusal.votes.count { [.granted, .heldByAnother, .pending].contains($0.kind) }
+        let missing = max(refusal.votes.count / 2 + 1 - usable, 1)
+        return quarantinedVotes.compactMap(\.quarantineEndsIn).sorted().prefix(missing).last
+    }
+
     private var quarantinedVotes: [NodeVote] { refusal?.votes.filter { $0.kind == .quarantined } ?? [] }
 
     private var cause: Cause {

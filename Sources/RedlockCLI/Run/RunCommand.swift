@@ -104,7 +104,7 @@ struct RunCommand {
     /// - Throws: The errors of ``ChildRunner/run(under:environment:)``.
     func execute(under lease: Lease, adding variables: [String] = []) async throws -> ChildRunner.End {
         let renewals = MainThread.start {
-            await log.watchRenewals(ttl: options.ttl, maximumHold: options.configuration.maximumHold)
+            await log.watchRenewals(ttl: options.validity, maximumHold: options.configuration.maximumHold)
         }
         defer { renewals.cancel() }
         var variables = variables

@@ -1,11 +1,14 @@
 import Redlock
 import RedlockCommandSupport
+import RedlockCore
 import RedlockPlatform
 
 /// The arguments of `redlock run`.
 struct RunOptions: Sendable {
     let nodes: Redlock.NodeList
     let ttl: Duration
+    /// The time for which one renewal keeps the lease valid: the TTL, unless the quarantine covers less.
+    let validity: Duration
     let wait: Duration
     var configuration = Redlock.Configuration()
     /// The exit code if another client holds the lock.
@@ -63,7 +66,7 @@ struct RunOptions: Sendable {
             Option(
                 "grace", value: .text("TIME"),
                 help:
-                    "longest time from SIGTERM to SIGKILL after the lock is lost (a tenth of --ttl or --max-hold, whichever is shorter)"
+                    "longest time from SIGTERM to SIGKILL after the lock is lost (a tenth of --ttl or --max-hold, whichever is shorter; at most 6s)"
             ),
             Option("signal-all", help: "forward SIGTERM and SIGINT to all descendants"),
             Option("release-at-exit", help: "release when COMMAND exits, even if descendants remain"),
@@ -107,7 +110,8 @@ struct RunOptions: Sendable {
         configuration.maximumHold = try arguments.time("max-hold", Self.holdLimits)
         // A lock that cannot be renewed is reported as lost `margin` before it expires. Use that as the default delay
         // between SIGTERM and SIGKILL. Only a longer delay may last beyond the expiry.
-        let margin = min(ttl, configuration.maximumHold ?? ttl) / 10
+        validity = min(ttl, Duration(configuration.settings.reliance(onTTL: Nanoseconds(ttl))))
+        let margin = min(validity, configuration.maximumHold ?? ttl) / 10
         let grace = try arguments.time("grace") ?? margin
         configuration.fencing = arguments.has("fencing")
         format = arguments.has("json") ? .json : arguments.has("verbose") ? .text : .quiet

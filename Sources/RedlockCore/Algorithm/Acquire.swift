@@ -27,22 +27,22 @@ struct Attempt: Sendable {
     var nodesWithKey: NodeSet { fencing?.nodesWithKey ?? tally.granted }
 
     /// Whether a quorum has set the key and, with fencing, accepted the token.
-    func isWon(_ quorum: GrantQuorum) -> Bool { quorum.isMet(by: tally.granted, failed: tally.failed) }
+    func isWon(_ quorum: Quorum) -> Bool { quorum.isMet(by: tally.granted) }
 
     /// Whether a quorum is impossible, even if all pending votes are grants.
-    func isLost(_ quorum: GrantQuorum) -> Bool {
+    func isLost(_ quorum: Quorum) -> Bool {
         let isTokenFinal = fencing?.mayRaise == false
-        return quorum.isOutOfReach(
-            refused: isTokenFinal ? tally.refused.union(tally.tooLow) : tally.refused, failed: tally.failed)
+        return quorum.isOutOfReach(without: isTokenFinal ? tally.declined.union(tally.tooLow) : tally.declined)
     }
 
     /// Whether to wait beyond the node timeout, because late votes can still complete a quorum.
     ///
     /// An attempt does not wait if the lock is contended: a majority has answered, and at least one node has refused.
     /// It would keep its keys while waiting, and so block the competing attempts.
-    func awaitsLateNodes(_ quorum: GrantQuorum) -> Bool {
-        let isContended = !tally.refused.isEmpty && quorum.majority.isMet(by: nodesWithKey.union(tally.refused))
-        return !tally.late.isEmpty && !isContended && !quorum.isOutOfReach(failed: tally.failed.subtracting(tally.late))
+    func awaitsLateNodes(_ quorum: Quorum) -> Bool {
+        let isContended = !tally.refused.isEmpty && quorum.isMet(by: nodesWithKey.union(tally.refused))
+        return !tally.late.isEmpty && !isContended
+            && !quorum.isOutOfReach(without: tally.failed.subtracting(tally.late))
     }
 
     mutating func record(_ vote: Vote, from node: Int, policy: Policy) {

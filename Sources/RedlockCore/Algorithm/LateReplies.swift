@@ -10,9 +10,8 @@ extension Rules {
     /// Returns the late-reply timeout. A node that misses the node timeout may still reply, and this second timeout
     /// limits the wait for that reply.
     ///
-    /// The result is six times the node timeout, capped at the default quarantine (3 s), because an attempt must not
-    /// last longer than a quarantine. A node timeout above 3 s is returned unchanged.
+    /// The result is six times the node timeout, capped at 3 s. A node timeout above 3 s is returned unchanged.
     static func lateReplyTimeout(nodeTimeout: Nanoseconds) -> Nanoseconds {
-        max(nodeTimeout, min(nodeTimeout * 6, QuarantineTimes.standard.shortest))
+        max(nodeTimeout, min(nodeTimeout * 6, .seconds(3)))
     }
 }

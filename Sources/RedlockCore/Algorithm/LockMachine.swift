@@ -3,7 +3,7 @@
 ///     idle ⇄ acquiring → held → (lost) → releasing → ended
 ///
 /// Each mutating method is an event, and returns the action that the caller must carry out. The machine sends nothing
-/// and reads no clock. Only this file changes the machine's state, and only ``decideAttempt(by:at:)`` and
+/// and reads no clock. Only this file changes the machine's state, and only ``decideAttempt(ignoring:at:)`` and
 /// ``decideRenewal(at:)`` grant or extend validity. Every other event can at most shorten the validity.
 struct LockMachine: Sendable {
     enum State: Hashable, Sendable {
@@ -90,30 +90,30 @@ extension LockMachine {
     mutating func recordSent(to nodes: NodeSet) { attempt.asked = attempt.asked.union(nodes) }
 
     /// Records a node's vote on the acquire command.
-    mutating func recordVote(_ vote: Vote, from node: Int, quorum: GrantQuorum, at context: borrowing Context)
+    mutating func recordVote(_ vote: Vote, from node: Int, unconfirmed: NodeSet, at context: borrowing Context)
         -> AttemptAction
     {
         attempt.record(vote, from: node, policy: context.policy)
         guard isAcquiring else { return .wait }
         if let raise = attempt.offerRaisedToken(to: node) { return .raise(raise) }
-        return decideAttempt(by: quorum, at: context)
+        return decideAttempt(ignoring: unconfirmed, at: context)
     }
 
     /// Records a node's vote on the latest ``TokenRaise``.
-    mutating func recordRaiseVote(_ vote: Vote, from node: Int, quorum: GrantQuorum, at context: borrowing Context)
+    mutating func recordRaiseVote(_ vote: Vote, from node: Int, unconfirmed: NodeSet, at context: borrowing Context)
         -> AttemptAction
     {
         attempt.record(vote, from: node, policy: context.policy)
-        return isAcquiring ? decideAttempt(by: quorum, at: context) : .wait
+        return isAcquiring ? decideAttempt(ignoring: unconfirmed, at: context) : .wait
     }
 
     /// Records failed votes for nodes that could not be asked, or whose grants no longer count. The attempt is decided
     /// only after the last failure is recorded, so that the caller's error lists every failed node.
-    mutating func recordFailures(_ failures: [NodeFailure], quorum: GrantQuorum, at context: borrowing Context)
+    mutating func recordFailures(_ failures: [NodeFailure], unconfirmed: NodeSet, at context: borrowing Context)
         -> AttemptAction
     {
         for (node, failure) in failures { attempt.record(.failed(failure), from: node, policy: context.policy) }
-        return decideAttempt(by: quorum, at: context)
+        return decideAttempt(ignoring: unconfirmed, at: context)
     }
 
     /// Records the fencing counter that a node has reported. Returns false if the counter is implausible. The node's
@@ -123,15 +123,19 @@ extension LockMachine {
     }
 
     /// Decides the attempt as soon as the pending votes cannot change the outcome.
-    private mutating func decideAttempt(by quorum: GrantQuorum, at context: borrowing Context) -> AttemptAction {
+    ///
+    /// - Parameter unconfirmed: The nodes whose server may no longer be the primary (``PrimaryCheck``).
+    private mutating func decideAttempt(ignoring unconfirmed: NodeSet, at context: borrowing Context) -> AttemptAction {
+        let quorum = context.policy.quorum
         guard attempt.isWon(quorum) else {
             if attempt.isLost(quorum) {
                 guard attempt.awaitsLateNodes(quorum) else { return .noQuorum }
                 attempt.isOverdue = true
             }
-            return attempt.raiseToken(quorum: context.policy.quorum).map { .raise($0) } ?? .wait
+            return attempt.raiseToken(quorum: quorum).map { .raise($0) } ?? .wait
         }
-        guard context.now < attemptDeadline(context.policy), quorum.isConfirmed(attempt.tally) else { return .expired }
+        let isConfirmed = quorum.isMet(by: attempt.tally.granted.subtracting(unconfirmed))
+        guard context.now < attemptDeadline(context.policy), isConfirmed else { return .expired }
         become(.held)
         let validUntil = terms.validUntil(start: attempt.start, policy: context.policy)
         lease = HeldLease(terms, start: attempt.start, wonAt: context.now, validUntil: validUntil)

@@ -25,10 +25,8 @@
 ///
 /// - Sessions: ``LockSession`` feeds the machine, and carries out its actions. Votes on an earlier attempt do not reach
 ///   the machine. Semaphores and the minimum hold time are here too.
-/// - Nodes: the connections. The subfolder Trust decides which votes count. A node that may have lost locks is first in
-///   *quarantine*: it grants nothing, and holders *reclaim* their keys by setting them again. Then the node is
-///   *recovering*: its grant counts only if every responding node grants too. For a job (see ``Workload``), that grant
-///   counts only if all nodes grant.
+/// - Nodes: the connections. The subfolder Trust decides which votes count. A node that may have lost locks is in
+///   *quarantine*: it grants nothing until those leases have ended. Holders *reclaim* their keys meanwhile.
 /// - Lease: how a holder keeps its keys, and learns early that it is losing them.
 /// - Queueing: when the next attempt begins.
 /// - Contract: the commands and answers that every transport implements.

@@ -5,6 +5,9 @@
 // computed as for an attempt. Only one renewal is in progress at a time. If no renewal succeeds, the lease is reported
 // as lost before its validity ends.
 //
+// A lease without automatic renewal can have keys that outlast its validity, because of ``HeldLease/reliance``. Such a
+// lease is renewed too, but only for the time that its keys have left.
+//
 // A *late* node has missed the node timeout, but may still reply. A renewal waits for late nodes as long as their votes
 // can complete its quorum. Meanwhile, it retries only the nodes that have failed for another reason.
 
@@ -60,6 +63,8 @@ extension Rules {
 /// The validity and the renewal schedule of a held lease.
 struct HeldLease: Sendable {
     private(set) var ttl = Nanoseconds.zero
+    /// The longest validity that one renewal gives, whatever its TTL.
+    private(set) var reliance = Nanoseconds.forever
     /// The instants at which the winning attempt began (`start`) and reached its quorum (`wonAt`).
     private(set) var start = Instant.distantPast
     private(set) var wonAt = Instant.distantPast
@@ -68,6 +73,8 @@ struct HeldLease: Sendable {
     private(set) var maximumHoldEnd = Instant.distantPast
     /// The instant at which the keys on a quorum of nodes expire, assuming no clock drift.
     private var keysExpireAt = Instant.distantPast
+    /// The start of the last round that set or confirmed that expiry.
+    private var confirmedAt = Instant.distantPast
 
     /// The renewal that is in progress, if any.
     var renewal: Renewal?
@@ -91,12 +98,14 @@ struct HeldLease: Sendable {
 
     init(_ terms: LockTerms, start: Instant, wonAt: Instant, validUntil: Instant) {
         ttl = terms.ttl
+        reliance = terms.reliance
         autoRenew = terms.autoRenew
         self.start = start
         self.wonAt = wonAt
         self.validUntil = validUntil
         maximumHoldEnd = terms.maximumHoldEnd(from: start)
         keysExpireAt = start + ttl
+        confirmedAt = start
         nextRenewal = regularRenewal(after: start)
     }
 
@@ -111,8 +120,12 @@ struct HeldLease: Sendable {
     /// Whether the lease has automatic renewal, and its validity has not yet reached the maximum hold time.
     var wantsRenewal: Bool { autoRenew && validUntil < maximumHoldEnd }
 
+    /// Whether the keys outlast the validity, so that a renewal can prolong the lease without prolonging them.
+    private var isCutShort: Bool { confirmedAt + reliance < keysExpireAt && validUntil < maximumHoldEnd }
+
     private func regularRenewal(after start: Instant) -> Instant {
-        wantsRenewal ? start + Rules.renewalInterval(ttl: ttl) : .distantFuture
+        if wantsRenewal { return start + Rules.renewalInterval(ttl: ttl) }
+        return isCutShort ? confirmedAt + Limits.renewalInterval : .distantFuture
     }
 
     /// The TTL for an extra renewal, which checks or restores the keys. If automatic renewal is off, the result is the
@@ -125,7 +138,8 @@ struct HeldLease: Sendable {
         let isExtra = extraRenewal < .distantFuture
         extraRenewal = .distantFuture
         guard let failed = renewal?.tally.failed else {
-            return beginRenewal(ttl: isExtra ? extraRenewalTTL(at: context.now) : ttl, callers: [], at: context)
+            let length = isExtra || !autoRenew ? extraRenewalTTL(at: context.now) : ttl
+            return beginRenewal(ttl: length, callers: [], at: context)
         }
         renewal?.retryAt = .distantFuture
         renewal?.askAgain(failed)
@@ -176,11 +190,15 @@ struct HeldLease: Sendable {
     // MARK: Ending a renewal
 
     mutating func recordSuccess(of renewal: Renewal, policy: Policy) {
-        let reached = Rules.validUntil(start: renewal.start, ttl: renewal.ttl, drift: policy.drift(of: renewal.ttl))
+        let length = min(renewal.ttl, reliance)
+        let reached = Rules.validUntil(start: renewal.start, ttl: length, drift: policy.drift(of: length))
         // A renewal never shortens the validity, just as the nodes never shorten a key's expiry.
         validUntil = min(max(validUntil, reached), maximumHoldEnd)
         let scheduledStart = isFailing ? regularStart(before: renewal.start) : renewal.start
-        keysExpireAt = max(keysExpireAt, renewal.start + renewal.ttl)
+        if keysExpireAt <= renewal.start + renewal.ttl {
+            keysExpireAt = renewal.start + renewal.ttl
+            confirmedAt = renewal.start
+        }
         isFailing = false
         clockGain = nil
         // The next renewal is due one interval after this one started, or should have started. A renewal with an
@@ -199,7 +217,7 @@ struct HeldLease: Sendable {
 
     mutating func planRetry(at context: inout Context) {
         if !exchange(&isFailing, with: true) { missedRenewal = nextRenewal }
-        guard autoRenew else { return }
+        guard autoRenew || isCutShort else { return }
         nextRenewal = context.now + retryDelay + Nanoseconds(upTo: retryDelay, random: context.random())
     }
 

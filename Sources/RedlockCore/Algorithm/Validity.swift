@@ -3,6 +3,8 @@
 // Each node expires its key one TTL after it set the key, by its own clock. The client knows neither that moment nor
 // that clock. The rule: *count from before the first command was sent, and subtract an allowance for clock drift.*
 // Every key was set after that start, so every key outlasts the lease. No two clocks have to show the same time.
+//
+// A node may also lose the key, so a lease never lasts longer than the quarantine covers (``QuarantineLength``).
 
 extension Rules {
     /// Returns the instant until which a granted or renewed lease is valid.
@@ -27,7 +29,7 @@ extension Rules {
     /// can end.
     static func longestAttempt(_ settings: Settings) -> Nanoseconds {
         guard settings.quarantines else { return .forever }
-        let quarantine = settings.quarantineTimes.shortest
+        let quarantine = settings.quarantineLength.shortest
         return quarantine - drift(of: quarantine, partsPerMillion: settings.driftPartsPerMillion)
     }
 
@@ -42,10 +44,14 @@ struct LockTerms: Sendable {
     /// The maximum time for which the lock may be held, including all renewals; nil for no limit.
     let maximumHold: Nanoseconds?
     let autoRenew: Bool
+    /// The longest validity that one grant or renewal gives; see ``QuarantineLength/reliance(onTTL:)``.
+    var reliance = Nanoseconds.forever
 
     /// Returns when a lease stops being valid, if its attempt began at `start`. The maximum hold time caps the result.
     func validUntil(start: Instant, policy: Policy) -> Instant {
-        min(Rules.validUntil(start: start, ttl: ttl, drift: policy.drift(of: ttl)), maximumHoldEnd(from: start))
+        let length = min(ttl, reliance)
+        let end = Rules.validUntil(start: start, ttl: length, drift: policy.drift(of: length))
+        return min(end, maximumHoldEnd(from: start))
     }
 
     /// The instant at which an attempt expires if it has not succeeded.
@@ -60,9 +66,9 @@ extension HeldLease {
     /// The instant at which the lease is reported as lost unless it is renewed.
     ///
     /// The loss is reported before the validity ends, so that the holder can stop in time. The margin is TTL / 10 by
-    /// default, and at most TTL / 2. If the maximum hold time is shorter than the TTL, that time replaces the TTL.
+    /// default, and at most TTL / 2. A shorter maximum hold time or ``reliance`` replaces the TTL.
     func lossInstant(_ policy: Policy) -> Instant {
-        let length = min(ttl, maximumHoldEnd - start)
+        let length = min(min(ttl, reliance), maximumHoldEnd - start)
         return validUntil - min(policy.lossMargin ?? length / 10, length / 2)
     }
 

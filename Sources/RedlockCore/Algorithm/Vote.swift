@@ -29,7 +29,8 @@ package enum Vote: Hashable, Sendable {
 
     package var isFailure: Bool { if case .failed = self { true } else { false } }
     var isLate: Bool { if case .failed(.timedOut) = self { true } else { false } }
-    package var isQuarantined: Bool { if case .failed(.quarantined) = self { true } else { false } }
+    package var isQuarantined: Bool { quarantine != nil }
+    var quarantine: Quarantine? { if case .failed(.quarantined(let period, _)) = self { period } else { nil } }
 
     /// The reason why a node's vote does not count toward the quorum.
     package enum Failure: Error, Hashable, Sendable {

@@ -112,7 +112,7 @@ package enum Limits {
     static let probeIntervalOfRenewals = Nanoseconds.milliseconds(100)
 
     /// The number of fast retries to restore our key on a node that has lost data (a ``Reclaim``). The retries are
-    /// spread evenly over ``QuarantineTimes/reaction``: by default, one every 200 ms for 3 s.
+    /// spread evenly over ``Policy/reaction``: by default, one every 200 ms for 3 s.
     static let reclaimTries: Int64 = 15
 
     /// The interval at which the client opens a new connection to check that a server is still the primary

@@ -38,6 +38,9 @@ package final class Policy: Sendable {
 
     // MARK: Nodes that lose data
 
+    /// The time within which a holder notices a data loss and reclaims its key: 3 s, or the quarantine if it is
+    /// shorter.
+    package let reaction: Nanoseconds
     /// The time for which a node's votes count after a successful ``PrimaryCheck``: 2.5 s by default.
     let primaryCheckLifetime: Nanoseconds
     /// The time between two regular probes, which check a server for a restart, failover or data loss: 1 s by default.
@@ -46,9 +49,6 @@ package final class Policy: Sendable {
     /// (``PrimaryCheck``): 0.5 s by default.
     let dialSpacing: Nanoseconds
     package let longestAttempt: Nanoseconds
-    /// The time that is added to ``nodeTimeout`` while any node is recovering from data loss; see ``VetoTimeout``. Zero
-    /// unless ``nodeTimeout`` is shorter than its default.
-    let vetoAllowance: Nanoseconds
 
     // MARK: Settings that apply unchanged
 
@@ -56,7 +56,7 @@ package final class Policy: Sendable {
 
     var connectTimeout: Nanoseconds { settings.connectTimeout }
     package var quarantines: Bool { settings.quarantines }
-    package var times: QuarantineTimes { settings.quarantineTimes }
+    package var quarantine: QuarantineLength { settings.quarantineLength }
     var watchesClocks: Bool { settings.watchesClocks }
     var driftPartsPerMillion: Int64 { settings.driftPartsPerMillion }
     var retryDelay: Nanoseconds { settings.retryDelay }
@@ -82,7 +82,6 @@ package final class Policy: Sendable {
 
         let roundTrips = stores.map(\.roundTrips).reduce(1, max)
         nodeTimeout = settings.nodeTimeout * roundTrips
-        vetoAllowance = max(Settings.standard.nodeTimeout * roundTrips - nodeTimeout, .zero)
         lateReplyTimeout = Rules.lateReplyTimeout(nodeTimeout: nodeTimeout)
         overloadDelay = min(max(lateReplyTimeout * 2 / 3, nodeTimeout * 2), lateReplyTimeout)
         outageWindow = (settings.connectTimeout + lateReplyTimeout) * 2
@@ -92,7 +91,7 @@ package final class Policy: Sendable {
 
         // For safety, the following times must be shorter than the quarantine of a node that has lost data. So they are
         // computed from the quarantine, and not from the configured timeouts.
-        let reaction = settings.quarantineTimes.reaction
+        reaction = min(settings.quarantineLength.shortest, QuarantineLength.reaction)
         primaryCheckLifetime = reaction * 5 / 6
         probeInterval = reaction / 3
         dialSpacing = reaction / 6
@@ -113,6 +112,8 @@ package final class Policy: Sendable {
     func retryDelay(random: UInt64) -> Nanoseconds {
         Rules.retryDelay(retryDelay, jitter: settings.retryJitter, random: random)
     }
+
+    func reliance(onTTL ttl: Nanoseconds) -> Nanoseconds { settings.reliance(onTTL: ttl) }
 
     func drift(of ttl: Nanoseconds) -> Nanoseconds { Rules.drift(of: ttl, partsPerMillion: driftPartsPerMillion) }
 }

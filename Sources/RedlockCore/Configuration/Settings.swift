@@ -14,9 +14,8 @@ package struct Settings: Sendable {
     /// Whether to quarantine a node that may have lost locks. A quarantined node grants no new locks; see
     /// ``DataLossTracker``.
     package var quarantines = true
-    /// The durations of the quarantine and the recovery after a node's data loss. ``ServerNames`` uses the recovery
-    /// duration even if ``quarantines`` is false.
-    package var quarantineTimes = QuarantineTimes.standard
+    /// ``ServerNames`` uses this length even if ``quarantines`` is false.
+    package var quarantineLength = QuarantineLength.automatic
     /// Whether to watch the wall clocks of the nodes and of this machine for forward jumps.
     package var watchesClocks = true
     /// The allowed clock drift between the client and a node, in parts per million: 10,000 is 1%.
@@ -33,4 +32,9 @@ package struct Settings: Sendable {
     package var inFlightLimit = Limits.inFlightLimit
     /// Whether a shutdown waits until undelivered releases (``Outbox``) have reached their nodes.
     package var awaitsOutboxes = true
+
+    /// The longest validity that one grant or renewal gives to a lease that was acquired with this TTL.
+    package func reliance(onTTL ttl: Nanoseconds) -> Nanoseconds {
+        quarantines ? quarantineLength.reliance(onTTL: ttl) : .forever
+    }
 }

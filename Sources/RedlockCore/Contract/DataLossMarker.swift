@@ -4,14 +4,14 @@
 /// The marker contains no settings: each client computes the quarantine from its own settings. So no client can
 /// lengthen the quarantine of another client.
 package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
-    /// The reason why the marker was written. The cases are sorted by the length of the quarantine that they cause,
-    /// shortest first.
+    /// The reason why the marker was written. The cases are sorted by the strength of the evidence for a loss,
+    /// weakest first. All but the first cause the same quarantine.
     package enum Cause: String, CaseIterable, Comparable, Sendable {
         /// An operator has declared that the node is new.
         case declaredEmpty = "empty"
         /// The node showed no sign of earlier use. The node may be new, or may have lost all its data.
         case firstUse = "first-use"
-        /// The node had been used, and was restarted, replaced or flushed.
+        /// The node had been used, and was restarted, replaced or flushed, or has evicted keys.
         case lostData = "lost-data"
         /// An operator has overwritten the marker after restoring a backup.
         case restored
@@ -29,7 +29,8 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
     /// The server's ``ServerInfo/incarnation`` when the marker was written. If the server now reports another value, it
     /// may have lost data since (in a restart, for example), and the marker is stale.
     package var incarnation: String
-    /// A random number, so that a marker that was lost and written again differs from the old marker.
+    /// A random number, so that a marker that was lost and written again differs from the old marker. Its low 32
+    /// bits are the server's ``ServerInfo/evictions`` when the marker was written.
     package var id: UInt64
     package var cause: Cause
     /// The time at which a client first noticed the data loss, in nanoseconds since 1970 on the node's clock.
@@ -43,6 +44,17 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
         self.id = id
         self.cause = cause
         self.noticedAt = noticedAt
+    }
+
+    /// Creates a marker that is valid until the server restarts, is promoted or evicts a key.
+    package init(for server: ServerInfo, random: UInt64, cause: Cause, noticedAt: Nanoseconds = .zero) {
+        let id = random << 32 | UInt64(UInt32(truncatingIfNeeded: server.evictions ?? 0))
+        self.init(incarnation: server.incarnation, id: id, cause: cause, noticedAt: noticedAt)
+    }
+
+    /// Whether the marker was written after the last of these evictions.
+    func follows(evictions: Int64) -> Bool {
+        evictions == 0 || UInt32(truncatingIfNeeded: id) == UInt32(truncatingIfNeeded: evictions)
     }
 
     /// The stored text: `INCARNATION ID CAUSE MILLISECONDS`.

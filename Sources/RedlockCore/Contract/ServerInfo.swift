@@ -9,9 +9,6 @@ package struct ServerInfo: Hashable, Sendable {
     package var incarnation: String?
     /// The time since the server's process started, accurate to 1 s.
     package var uptime: Nanoseconds?
-    /// Whether the server proves that it has been in no replication and no cluster since its process started. It then
-    /// cannot have taken over the keys of another server.
-    package var hasAlwaysBeenAlone = false
     /// The server's replicas; nil if this user may not list them, and for SQL and etcd.
     package var replicas: Replicas?
     /// Whether the Sentinels may be promoting a replica to replace this server. That replica may be missing from
@@ -29,6 +26,10 @@ package struct ServerInfo: Hashable, Sendable {
     package var clockProblem: String?
     /// The policy by which the server evicts keys when its memory is full; nil if it evicts none.
     package var evictionPolicy: String?
+    /// The number of keys that the server has evicted since it started.
+    package var evictions: Int64?
+    /// On Redis, only the answer to ``Question/persistence`` has this value.
+    package var persistence: Persistence?
     /// Remarks for `redlock doctor` to display. No decision depends on them.
     package var remarks: [Remark] = []
 
@@ -43,10 +44,12 @@ package struct ServerInfo: Hashable, Sendable {
         self.marker = marker
     }
 
-    /// The parsed ``DataLossMarker``. Nil if it is missing or invalid, or was written for another ``incarnation`` of
-    /// the server, for example before a restart.
+    /// The parsed ``DataLossMarker``. Nil if it is missing or invalid, or was written before the last eviction or for
+    /// another ``incarnation`` of the server, for example before a restart.
     package var ownMarker: DataLossMarker? {
-        guard let text = marker, let stored = DataLossMarker(text), stored != .deposed else { return nil }
+        guard let text = marker, let stored = DataLossMarker(text), stored != .deposed,
+            stored.follows(evictions: evictions ?? 0)
+        else { return nil }
         return incarnation == nil || incarnation == stored.incarnation ? stored : nil
     }
 
@@ -61,6 +64,23 @@ package struct ServerInfo: Hashable, Sendable {
             self.following = following
             listed = following + lagging
         }
+    }
+
+    /// How far the writes that a server has acknowledged have reached its disk and its replicas.
+    package struct Persistence: Hashable, Sendable {
+        package enum DiskSync: Hashable, Sendable {
+            case everyWrite, everySecond
+            /// The server syncs its log in the background, and a sync is running or must wait.
+            case pending
+            case never
+        }
+
+        package var diskSync: DiskSync
+        /// The end of the server's replication stream, and the part that all listed replicas have acknowledged.
+        package var writtenOffset: Int64 = 0
+        package var replicatedOffset = Int64.max
+
+        package init(_ diskSync: DiskSync) { self.diskSync = diskSync }
     }
 
     /// A human-readable finding about a server, for operators.

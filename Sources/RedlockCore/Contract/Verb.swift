@@ -45,6 +45,8 @@ package enum Question: Hashable, Sendable {
     case clock
     /// The ``ServerInfo``, as in the handshake. Repeating this query on an open connection is called a *probe*.
     case identity
+    /// A probe that also asks for ``ServerInfo/persistence``. The node replies with ``Answer/identity(_:)``.
+    case persistence
     /// The holders of the key, its expiry, its fencing counter and its waiters.
     case key
     /// The ``VersionedValue`` under the key, and its expiry. The node replies with ``Answer/key(_:)``.

@@ -12,12 +12,12 @@ struct Effects: ~Copyable {
         _modify { yield &batch.context }
     }
 
-    /// Sends a command to the nodes in `targets`. See ``Nodes/broadcast(_:to:purpose:for:into:)`` for the result.
+    /// Sends a command to the nodes in `targets`. See ``Nodes/broadcast(_:to:purpose:into:)`` for the result.
     @discardableResult
-    mutating func send(_ command: Command, to targets: NodeSet, purpose: Purpose, for workload: Workload = .request)
+    mutating func send(_ command: Command, to targets: NodeSet, purpose: Purpose)
         -> (asked: NodeSet, failed: [NodeFailure])
     {
-        nodes.broadcast(command, to: targets, purpose: purpose, for: workload, into: &batch)
+        nodes.broadcast(command, to: targets, purpose: purpose, into: &batch)
     }
 
     mutating func answer(_ answer: consuming CallerAnswer) { batch.answer(answer) }

@@ -287,9 +287,9 @@ extension Engine {
         }
     }
 
-    /// Returns the quarantine that currently keeps the node from granting new locks; nil if there is none.
-    package func quarantine(of node: Int, for workload: Workload = .request, at now: Instant) -> Quarantine? {
-        nodes.quarantine(of: node, for: workload, at: now, policy: policy)
+    /// Returns the quarantine that currently keeps the node from granting a lock with this TTL; nil if there is none.
+    package func quarantine(of node: Int, ttl: Nanoseconds = .zero, at now: Instant) -> Quarantine? {
+        nodes.quarantine(of: node, forTTL: ttl, at: now, policy: policy)
     }
 
     /// Returns the current state of the nodes and the locks.
@@ -299,8 +299,7 @@ extension Engine {
     package func health(at now: Instant, trial: [AdminRequest.Answers]? = nil) -> Health {
         // Count a node as voting if its quarantine ends soon. Requests simply wait until a short quarantine ends, so it
         // is not an outage.
-        let soon = policy.quarantines ? now + policy.times.reaction : now
-        let quorum = nodes.grantQuorum(for: .request, at: soon, policy: policy)
+        let soon = policy.quarantines ? now + policy.reaction : now
         var voting = nodes.voting(by: soon, at: Context(now: now, policy: policy))
         if let trial {
             let accepting = voting.filter {
@@ -312,7 +311,7 @@ extension Engine {
             voting = policy.quorum.isMet(by: accepting) ? accepting.union(late) : accepting
         }
         return Health(
-            voting: voting, hasQuorum: quorum.isMet(byOnly: voting),
+            voting: voting, hasQuorum: policy.quorum.isMet(by: voting),
             spare: policy.quorum.spare(among: voting),
             leases: sessions.table.heldCount,
             waiting: sessions.table.used.count { sessions.table[$0].machine.isUndecided },

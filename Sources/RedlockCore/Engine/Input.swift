@@ -141,7 +141,7 @@ package enum Report: Sendable {
     case disconnected(node: Int, reason: String, retryAt: Instant)
     case stalled(node: Int)
     case answersAgain(node: Int)
-    /// A quarantine has begun. The reported end applies to ``Workload/request``.
+    /// A quarantine has begun. The reported end applies to the default TTL.
     case quarantined(node: Int, Quarantine)
     /// Warnings that keys may expire early on this node. Each node causes at most one warning per
     /// ``Limits/warningInterval``.

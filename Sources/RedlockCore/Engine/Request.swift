@@ -9,7 +9,8 @@ package struct AcquireRequest: Hashable, Sendable {
     /// - An attempt that had to wait for overloaded nodes can begin late.
     package var deadline: Instant
     package var mode: Mode
-    package var workload: Workload
+    /// Whether the deadline is extended until a quarantine ends, as for a job; see ``OutageAllowance``.
+    package var waitsOutQuarantine: Bool
     /// Whether the lease is renewed until it is released.
     package var autoRenew: Bool
     /// Whether the lease is always released when the holder's work ends. During a shutdown, the engine keeps renewing
@@ -28,21 +29,12 @@ package struct AcquireRequest: Hashable, Sendable {
     /// The clock reading from which fencing tokens are proposed; nil if the request needs no fencing token.
     package var wallClock: WallClockReading?
 
-    /// The ``Workload`` that determines how long this request's attempts wait after a node has lost data.
-    ///
-    /// An auto-renewed job with a long TTL waits longer, because the lock that the node lost probably had the same TTL.
-    /// Without `autoRenew`, the TTL only reflects the length of the work, so it is ignored.
-    ///
-    /// ``Reclaim`` must use ``workload`` instead: a lost key must be restored before clients with the default TTL stop
-    /// waiting.
-    var attemptWorkload: Workload { autoRenew ? workload.outlasting(ttl) : workload }
-
     package init(
         key: [UInt8], ttl: Nanoseconds, deadline: Instant, maximumAttempts: Int? = nil, autoRenew: Bool = false,
         maximumHold: Nanoseconds? = nil, minimumHold: Nanoseconds? = nil, mode: Mode = .exclusive,
-        workload: Workload = .request, wallClock: WallClockReading? = nil
+        waitsOutQuarantine: Bool = false, wallClock: WallClockReading? = nil
     ) {
-        self.workload = workload
+        self.waitsOutQuarantine = waitsOutQuarantine
         self.key = key
         self.mode = mode
         self.ttl = ttl

@@ -1,22 +1,21 @@
 /// Restores a holder's key on a node that has lost data, so that the holder keeps the lock.
 ///
-/// A restart or a failover can erase the key of a valid lease, and the next renewal would then fail. The rule: *a
-/// holder renews as soon as it notices the node's quarantine. That renewal sets the key if it is missing, and counts as
-/// the node's vote.* There are three conditions:
+/// A restart, a failover or an eviction can erase the key of a valid lease, and the next renewal would then fail. The
+/// rule: *a holder renews as soon as it notices the node's quarantine. That renewal sets the key if it is missing, and
+/// counts as the node's vote.* There are three conditions:
 ///
 /// 1. The node had confirmed the holder's key, and that key would not have expired yet. Otherwise the node may have
 ///    granted the lock to another client, and forgotten that grant.
 /// 2. The quarantine began after that confirmation. Otherwise no data loss explains the missing key, so somebody has
 ///    deleted it on purpose.
-/// 3. The quarantine has not ended (3 s by default, or 36 s if the holder is a job). After that, another client may
-///    have had the lock.
+/// 3. The shortest quarantine has not ended (36 s by default). After that, another client may have had the lock.
 ///
 /// A reclaim is safe if all clients use the same quarantine. The key kept other clients out until the data loss, and
 /// the quarantine has kept them out since then.
 ///
 /// For example, `withLock` renews at 5 s, so its key would last until 35 s. The node comes back empty, and its
-/// quarantine begins at 8 s. A reclaim at 8.1 s counts. A reclaim at 12 s does not, because the quarantine ended at
-/// 11 s. The holder then needs a quorum of other nodes.
+/// quarantine begins at 8 s. A reclaim at 8.1 s counts. At 36 s the key would have expired, so the holder then needs a
+/// quorum of other nodes.
 struct Reclaim {
     enum Action {
         /// Set the key again. The node's reply to that command becomes its vote on the renewal.
@@ -39,9 +38,9 @@ struct Reclaim {
         // lease valid.
         let isCertain = session.machine.isValid(at: effects.now) && session.machine.lease.clockGain == nil
         let wouldStillExist = key.timeLeft(at: effects.context) != nil
-        let keepsOthersOut = effects.nodes.keepsOut(session.request.workload, on: node, at: effects.context)
+        let keepsOthersOut = effects.nodes.keepsOthersOut(on: node, at: effects.context)
         isAllowed = isCertain && wouldStillExist && keepsOthersOut
-        quarantine = effects.nodes.lastQuarantine(of: node, for: session.request.workload, policy: effects.policy)
+        quarantine = effects.nodes.lastQuarantine(of: node, policy: effects.policy)
     }
 
     /// Decides whether to count the node's vote on a renewal, or to set the key again first.
@@ -58,7 +57,7 @@ struct Reclaim {
         // Try even if the node reports that the key is taken. The key may just be reserved for a waiter, and a reclaim
         // overrides reservations.
         if vote.lacksKey, case .extend(let milliseconds) = reply?.verb { return .setKey(milliseconds: milliseconds) }
-        let reaction = context.policy.times.reaction
+        let reaction = context.policy.reaction
         guard vote != .granted, !vote.isLate, context.now < quarantine.since + reaction else { return .count(vote) }
         // Retry soon, because a refusal early in the quarantine may be temporary. A data loss can bring back the
         // previous holder's key. That holder then resends its release, which frees the key.

@@ -44,7 +44,8 @@ extension Node {
         let markerChange = observe(info, isHandshake: true, askedAt: askedAt, into: &batch)
         trust.primaryCheck.confirm(at: askedAt)
         if let name = info.name {
-            trust.names.recordConnection(to: name, at: batch.now, remembering: batch.policy.times.recovery)
+            trust.names.recordConnection(
+                to: name, at: batch.now, remembering: batch.policy.quarantine.outlastingDefaultTTL)
         }
         if batch.policy.watchesClocks { sampleClock(&batch) }
         if let markerChange { writeMarker(markerChange, into: &batch) }
@@ -60,7 +61,7 @@ extension Node {
             if let gain = trust.compareClock(answer, sentAt: sent.sentAt, into: &batch) {
                 batch.post(.keysShortened(by: gain), of: index)
             }
-        case .ask(.identity): handleProbe(answer, sentAt: sent.sentAt, into: &batch)
+        case .ask(.identity), .ask(.persistence): handleProbe(answer, sentAt: sent.sentAt, into: &batch)
         case .replaceMarker where sent.purpose == .none:
             if case .failed(let error) = answer {
                 trust.recordWriteError(error.text, isDenied: error.kind == .denied, into: &batch)
@@ -182,7 +183,7 @@ extension Node {
         guard trust.needsPrimaryCheck(policy) else { return forReplacement }
         // A silent server may just be slow, so give it extra time to reply before opening a new connection. `latest`
         // caps this wait: after a failover, holders must reclaim their keys before the new primary grants locks.
-        let latest = inFlight.lastAnswerAt + policy.times.reaction * 2 / 3
+        let latest = inFlight.lastAnswerAt + policy.reaction * 2 / 3
         let overdueAt = max(
             inFlight.waitingSince + policy.dialSpacing, min(inFlight.waitingSince + inFlight.usualDelay(policy), latest)
         )

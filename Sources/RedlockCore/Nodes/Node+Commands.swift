@@ -32,7 +32,7 @@ extension Node {
 
     /// Whether the node lost data so recently that holders may still be reclaiming their keys.
     func awaitsReclaims(at context: borrowing Context) -> Bool {
-        context.now < trust.lossTracker.changeSeenAt + context.policy.times.reaction
+        context.now < trust.lossTracker.changeSeenAt + context.policy.reaction
     }
 
     /// Decides whether to send, queue or refuse a command on this node.
@@ -133,13 +133,10 @@ extension Node {
         }
     }
 
-    func nextTimeout(_ policy: Policy) -> Instant { trust.veto.postponing(inFlight.nextTimeout, policy: policy) }
-
     mutating func timeOutNextCommand(_ batch: inout Batch) {
         if !inFlight.hasLate { limit.recordStall() }
         if slowPeriod.recordTimeout(at: batch.now) { batch.report(.stalled(node: index)) }
         let late = inFlight.timeOutNext(at: batch.now)
-        trust.veto.recordTimeout(of: late, at: batch.context)
         let behindIt = inFlight.isStalled ? queued.markLate() : []
         fail([late] + behindIt, with: .timedOut, into: &batch)
     }
@@ -182,7 +179,7 @@ extension Node {
                 acquireDenial.recordAcceptance()
             }
         } else if outbox.keep(sent.content, answeredBy: answer, at: batch.context), trust.hasReplicas {
-            outbox.unreplicatedUntil = batch.now + batch.policy.times.reaction
+            outbox.unreplicatedUntil = batch.now + batch.policy.reaction
             if batch.isShuttingDown { hurryProbe(at: batch.context) }
         }
         if case .failed(let error) = answer, error.kind == .replica, !sent.purpose.isAdminRequest {

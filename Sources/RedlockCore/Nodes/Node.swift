@@ -7,7 +7,7 @@
 ///                 └──────────────────────────────────▶ disconnected
 ///
 /// A *dial* is an attempt to connect. A shutdown closes the connection and cancels the dials, and the node gets no
-/// input after that. Requests, the backlog and `health` see the state through ``availability(for:at:)``.
+/// input after that. Requests, the backlog and `health` see the state through ``availability(at:)``.
 ///
 /// Only this file changes the state. Node+Commands.swift sends commands and handles their replies, and
 /// Node+Checks.swift checks the server's identity and clock.
@@ -113,28 +113,28 @@ extension Node {
         /// - `distantPast`: there is no outage.
         /// - `distantFuture`: the node is not expected back, so requests do not wait for it.
         let expectedBy: Instant
-        /// The end of the node's quarantine; see ``NodeTrust/grantsCountFrom(for:at:)``.
-        let trustedFrom: Instant
+        /// See ``NodeTrust/distrustedSince``.
+        let distrustedSince: Instant
 
         /// The earliest time at which the node is expected to grant locks again, after any outage and quarantine.
         ///
         /// - Parameter limit: The end of the request's wait. It caps the expected end of a temporary outage, but not
         ///   the end of a quarantine.
-        func grantsFrom(waitingUntil limit: Instant) -> Instant {
-            expectedBy == .distantFuture ? expectedBy : max(min(expectedBy, limit), trustedFrom)
+        func grantsFrom(waitingUntil limit: Instant, quarantine: Nanoseconds) -> Instant {
+            expectedBy == .distantFuture ? expectedBy : max(min(expectedBy, limit), distrustedSince + quarantine)
         }
     }
 
     /// Returns the node's current availability. Inlined, because this runs for every vote, and a call would copy the
     /// whole node.
     @inline(__always)
-    func availability(for workload: Workload = .request, at context: borrowing Context) -> Availability {
-        let trustedFrom = trust.grantsCountFrom(for: workload, at: context)
+    func availability(at context: borrowing Context) -> Availability {
+        let distrustedSince = trust.distrustedSince
         let now = context.now
         func result(_ status: Availability.Status, expectedBy end: Instant?) -> Availability {
             Availability(
                 status: status, expectedBy: end.map { now < $0 ? $0 : .distantFuture } ?? .distantPast,
-                trustedFrom: trustedFrom)
+                distrustedSince: distrustedSince)
         }
         switch state {
         case .idle:
@@ -158,13 +158,11 @@ extension Node {
     }
 
     /// Runs after every input. Sends the queued commands that are ready, and updates `batch.hasAvailabilityChanged`.
-    ///
-    /// - Parameter before: The previous availability for ``Workload/longestJob``, which has the longest quarantine.
     mutating func finishInput(
         availabilityBefore before: Availability, isWanted: (Purpose) -> Bool, into batch: inout Batch
     ) {
         sendQueued(isWanted: isWanted, into: &batch)
-        if availability(for: .longestJob, at: batch.context) != before { batch.hasAvailabilityChanged = true }
+        if availability(at: batch.context) != before { batch.hasAvailabilityChanged = true }
     }
 }
 
@@ -300,7 +298,7 @@ extension Node {
             reason: reason, kind: kind, expectedBack: outageStart + batch.policy.outageWindow, into: &batch)
         limit.reset()
         acquireDenial.forget()
-        trust.names.recordDisconnection(at: batch.now, remembering: batch.policy.times.recovery)
+        trust.names.recordDisconnection(at: batch.now, remembering: batch.policy.quarantine.outlastingDefaultTTL)
         outbox.forgetOldWrites(at: min(inFlight.waitingSince, batch.now))
         slowPeriod = SlowPeriod()
         let unanswered = exchange(&inFlight, with: CommandsInFlight()).commands
@@ -339,7 +337,7 @@ extension Node {
         case .starting: return inAnyState
         case .disconnected: return min(inAnyState, dialer.lateAt ?? dialer.retryAt)
         case .connected:
-            let timeout = min(nextTimeout(policy), countedSilenceStart(policy) + policy.silenceTimeout)
+            let timeout = min(inFlight.nextTimeout, countedSilenceStart(policy) + policy.silenceTimeout)
             return min(
                 min(inAnyState, timeout), min(retryDeadline, checkDeadline(isHolding: isHolding, policy: policy)))
         }
@@ -370,7 +368,7 @@ extension Node {
     private mutating func handleConnectionTimer(isHolding: Bool, receivedUntil: Instant, into batch: inout Batch)
         -> Bool
     {
-        if nextTimeout(batch.policy) <= receivedUntil {
+        if inFlight.nextTimeout <= receivedUntil {
             timeOutNextCommand(&batch)
         } else if countedSilenceStart(batch.policy) + batch.policy.silenceTimeout <= receivedUntil {
             abandon(reason: "the server stopped responding", into: &batch)

@@ -25,8 +25,6 @@ struct Nodes: Sendable {
 
     let all: NodeSet
     private var nodes: [Node]
-    /// The time at which this client last noticed a data loss on any node. Cached, because every vote needs it.
-    private var lastLossAt = Instant.distantPast
     private(set) var wantsSubscriptions = false
     /// When to close the subscription connections because they are unused.
     private var listenersCloseAt = Instant.distantFuture
@@ -47,7 +45,7 @@ struct Nodes: Sendable {
     ) -> Result {
         precondition(batch.nodeEvents.isEmpty, "node events must be handled before the next vote")
         let connection = nodes[node].connectionID
-        let before = nodes[node].availability(for: .longestJob, at: batch.context)
+        let before = nodes[node].availability(at: batch.context)
         let result = input(&nodes[node], &batch)
         let hasConnectionChanged = nodes[node].connectionID != connection
         if hasConnectionChanged || nodes[node].trust.aliasEnd <= batch.now {
@@ -55,10 +53,6 @@ struct Nodes: Sendable {
         }
         nodes[node].finishInput(availabilityBefore: before, isWanted: isWanted, into: &batch)
         if hasConnectionChanged { listen(node, into: &batch) }
-        if lastLossAt < nodes[node].trust.lossTracker.loss.noticedAt {
-            lastLossAt = nodes[node].trust.lossTracker.loss.noticedAt
-            for other in all { nodes[other].trust.veto.recoveryEnd = lastLossAt + batch.policy.times.recovery }
-        }
         return result
     }
 
@@ -69,12 +63,11 @@ struct Nodes: Sendable {
     /// and that node is in neither result.
     @discardableResult
     mutating func broadcast(
-        _ command: Command, to targets: NodeSet, purpose: Purpose, for workload: Workload = .request,
-        into batch: inout Batch
+        _ command: Command, to targets: NodeSet, purpose: Purpose, into batch: inout Batch
     ) -> (asked: NodeSet, failed: [NodeFailure]) {
         broadcasts += 1
         let id = BroadcastID(number: broadcasts)
-        let pending = PendingCommand(.init(command, purpose: purpose, for: workload), broadcast: id, at: batch.context)
+        let pending = PendingCommand(.init(command, purpose: purpose), broadcast: id, at: batch.context)
         var sent = NodeSet()
         var queued = NodeSet()
         var failed: [NodeFailure] = []
@@ -107,35 +100,28 @@ extension Nodes {
     func voting(by instant: Instant, at context: borrowing Context) -> NodeSet {
         all.filter {
             let availability = nodes[$0].availability(at: context)
-            return [.ready, .stalled].contains(availability.status) && availability.trustedFrom <= instant
+            return [.ready, .stalled].contains(availability.status)
+                && availability.distrustedSince + context.policy.quarantine.shortest <= instant
         }
     }
 
     /// Returns the time until which a request should wait for enough nodes to become available. Returns the current
     /// time if waiting is pointless: either there is no outage, or the outage is expected to last beyond `limit`.
-    func outageEnd(for workload: Workload, limit: Instant, at context: borrowing Context) -> Instant {
+    func outageEnd(forTTL ttl: Nanoseconds, limit: Instant, at context: borrowing Context) -> Instant {
+        let quarantine = context.policy.quarantine.forTTL(ttl)
         func grantsFrom(_ node: Int) -> Instant {
-            nodes[node].availability(for: workload, at: context).grantsFrom(waitingUntil: limit)
+            nodes[node].availability(at: context).grantsFrom(waitingUntil: limit, quarantine: quarantine)
         }
         func canWin(at instant: Instant) -> Bool {
-            grantQuorum(for: workload, at: instant, policy: context.policy).isMet(
-                byOnly: all.filter { grantsFrom($0) <= instant })
+            context.policy.quorum.isMet(by: all.filter { grantsFrom($0) <= instant })
         }
         guard !canWin(at: context.now) else { return context.now }
-        let changes = all.flatMap {
-            [
-                grantsFrom($0), nodes[$0].trust.lossTracker.recoveryEnd(for: workload, policy: context.policy),
-                nodes[$0].trust.veto.mustGrantUntil,
-            ]
-        }
-        return changes.filter { $0 <= limit && canWin(at: $0) }.min() ?? context.now
+        return all.map(grantsFrom).filter { $0 <= limit && canWin(at: $0) }.min() ?? context.now
     }
 
-    /// Whether any node has been in quarantine since `instant`. For a job, the recovery period after a data loss also
-    /// counts as a quarantine.
-    func hasHadQuarantine(since instant: Instant, for workload: Workload, policy: Policy) -> Bool {
-        (workload.isJob && instant < recoveryEnd(for: workload, policy: policy))
-            || all.contains { quarantine(of: $0, for: workload, at: instant, policy: policy) != nil }
+    /// Whether any node has been in quarantine since `instant`.
+    func hasHadQuarantine(since instant: Instant, forTTL ttl: Nanoseconds, policy: Policy) -> Bool {
+        all.contains { quarantine(of: $0, forTTL: ttl, at: instant, policy: policy) != nil }
     }
 
     /// Whether another attempt or renewal may begin. It is enough that a quorum of nodes is below the in-flight limit,
@@ -200,43 +186,20 @@ extension Nodes {
         instant < nodes[node].trust.lossTracker.changeSeenAt
     }
 
-    /// Whether the node's quarantine still stops other clients from acquiring a lock for this workload. Assumes that
-    /// the other clients have the same settings as this client. Their clocks may run fast, so the allowed drift is
-    /// subtracted from the quarantine.
-    func keepsOut(_ workload: Workload, on node: Int, at context: borrowing Context) -> Bool {
-        let loss = nodes[node].trust.lossTracker.sharedLoss
-        let end = loss.quarantineEnd(for: workload, policy: context.policy)
-        return context.now + context.policy.drift(of: end - loss.noticedAt) < end
+    /// Whether the node's quarantine still stops all other clients from acquiring a lock. Assumes that they have the
+    /// same settings as this client. Their clocks may run fast, so the allowed drift is subtracted from the quarantine.
+    func keepsOthersOut(on node: Int, at context: borrowing Context) -> Bool {
+        let length = context.policy.quarantine.shortest
+        return context.now + context.policy.drift(of: length) < nodes[node].trust.lossTracker.sharedStart + length
     }
 
-    func quarantine(of node: Int, for workload: Workload, at now: Instant, policy: Policy) -> Quarantine? {
-        nodes[node].trust.quarantine(for: workload, at: now, policy: policy)
+    func quarantine(of node: Int, forTTL ttl: Nanoseconds, at now: Instant, policy: Policy) -> Quarantine? {
+        nodes[node].trust.quarantine(forTTL: ttl, at: now, policy: policy)
     }
 
     /// The quarantine after the node's last data loss, even if it has already ended.
-    func lastQuarantine(of node: Int, for workload: Workload, policy: Policy) -> Quarantine {
-        nodes[node].trust.lossTracker.quarantine(for: workload, policy: policy)
-    }
-
-    /// The period from the node's last data loss until all lost leases have expired. It may be in the past.
-    func recovery(of node: Int, for workload: Workload, policy: Policy) -> Quarantine {
-        nodes[node].trust.lossTracker.recovery(for: workload, policy: policy)
-    }
-
-    /// The time by which all leases that any node may have lost will have expired.
-    private func recoveryEnd(for workload: Workload, policy: Policy) -> Instant {
-        lastLossAt + policy.times.raised(for: workload).recovery
-    }
-
-    /// The rule for which nodes must grant an attempt that begins at `instant`. This is a plain majority, unless a node
-    /// is recovering from a data loss.
-    func grantQuorum(for workload: Workload, at instant: Instant, policy: Policy) -> GrantQuorum {
-        guard instant < recoveryEnd(for: workload, policy: policy) else {
-            return GrantQuorum(majority: policy.quorum, voters: all)
-        }
-        let recovering = all.filter { instant < nodes[$0].trust.lossTracker.recoveryEnd(for: workload, policy: policy) }
-        let required = distinct.filter { workload.isJob || instant < nodes[$0].trust.veto.mustGrantUntil }
-        return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering, required: required)
+    func lastQuarantine(of node: Int, policy: Policy) -> Quarantine {
+        nodes[node].trust.lossTracker.quarantine(lasting: policy.quarantine.shortest)
     }
 
     /// Whether the node's server was confirmed as the primary recently enough to vote now.
@@ -269,9 +232,6 @@ extension Nodes {
         else { return nil }
         return Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
     }
-
-    /// The nodes without duplicates: if several lead to the same server, only one is included.
-    var distinct: NodeSet { all.filter { nodes[$0].trust.alias == nil } }
 
     mutating func reportVanishedKey(on node: Int, early: Nanoseconds, into batch: inout Batch) {
         nodes[node].trust.reportEarlyExpiry(.keyVanished(node: node, early: early), into: &batch)

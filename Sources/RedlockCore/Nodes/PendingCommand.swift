@@ -5,17 +5,14 @@ struct PendingCommand: Sendable {
     final class Content: Sendable {
         let command: Command
         let purpose: Purpose
-        /// The kind of caller: request or job. The length of a node's quarantine depends on this kind.
-        let workload: Workload
         /// The number of times that this release was sent before; see ``Outbox``.
         let retries: Int
 
         init(
-            _ command: consuming Command, purpose: Purpose = .none, for workload: Workload = .request, retries: Int = 0
+            _ command: consuming Command, purpose: Purpose = .none, retries: Int = 0
         ) {
             self.command = command
             self.purpose = purpose
-            self.workload = workload
             self.retries = retries
         }
 
@@ -30,7 +27,7 @@ struct PendingCommand: Sendable {
         var withScriptSource: Content {
             var command = command
             command.scriptMode = .source
-            return Content(command, purpose: purpose, for: workload, retries: retries)
+            return Content(command, purpose: purpose, retries: retries)
         }
     }
 

@@ -3,7 +3,10 @@
 /// Many disruptions soon end by themselves: a node hangs briefly, reconnects, or is in quarantine. Failing every
 /// request meanwhile would turn a short disruption into an outage of the application. The rule: *while such a
 /// disruption blocks all attempts, the request's deadline is extended. The total extension is at most
-/// ``Policy/quorumWait`` plus one quarantine.*
+/// ``Policy/quorumWait``, plus 3 s of a quarantine.*
+///
+/// A service would pile up its requests in a whole quarantine. But a job, and a process that has not yet had a grant,
+/// would rather be late than fail, so they get the whole quarantine.
 ///
 /// Each request has its own allowance, so a request that arrives just before the nodes are back does not fail.
 ///

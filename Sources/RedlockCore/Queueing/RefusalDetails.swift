@@ -35,10 +35,9 @@ struct RefusalDetails: Sendable {
 
     /// Returns the reason why an attempt failed. Returns nil to wait for more votes, if those could still show that one
     /// client holds the lock.
-    func reason(for tally: Tally, quorum grants: GrantQuorum) -> Refusal.Reason? {
-        let quorum = grants.majority
+    func reason(for tally: Tally, quorum: Quorum) -> Refusal.Reason? {
         // Report an outage, not contention, if the failed nodes alone make a quorum impossible.
-        guard !grants.isOutOfReach(failed: tally.failed) else { return .unavailable }
+        guard !quorum.isOutOfReach(without: tally.failed) else { return .unavailable }
         let mayShowHolder =
             areExplained && !blockers.haveQuorum(quorum) && blockers.haveQuorum(quorum, with: tally.pending)
         return mayShowHolder ? nil : .heldByAnother
@@ -80,17 +79,17 @@ extension RefusalDetails {
 
     /// Returns the time of the next attempt, following the rule in Backoff.swift.
     mutating func planNextAttempt(
-        after attempt: Attempt, refusal: Refusal, polls: Bool, outageEnd: Instant, at context: inout Context
+        after attempt: Attempt, refusal: Refusal, polls: Bool, at context: inout Context
     ) -> Instant {
         let now = context.now
         let random = context.random()
         let fallback = context.policy.fallbackDelay
         guard refusal.reason == .heldByAnother else {
-            // If all failed nodes are in quarantine, wait for the quarantine to end, but no longer than the fallback
+            // If all failed nodes are in quarantine, wait until one of them votes, but no longer than the fallback
             // delay. Earlier retries cannot succeed, and would only add load.
-            let awaitsQuarantine =
-                now < outageEnd && attempt.tally.failed.allSatisfy { attempt.tally[$0].isQuarantined }
-            let delay = awaitsQuarantine ? outageEnd - now : context.policy.retryDelay(random: random)
+            let ends = attempt.tally.failed.compactMap { attempt.tally[$0].quarantine?.until }
+            let end = ends.count == attempt.tally.failed.count ? ends.filter { now < $0 }.min() : nil
+            let delay = end.map { $0 - now } ?? context.policy.retryDelay(random: random)
             return now + min(delay, fallback)
         }
         guard !refusal.isSplit else {

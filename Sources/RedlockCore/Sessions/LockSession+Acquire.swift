@@ -52,8 +52,7 @@ extension LockSession {
     private mutating func askAllNodes(_ command: Command, effects: inout Effects) -> Outcome? {
         let number = machine.attempt.number
         effects.reportStep(.attempt(id, number: Int(number)))
-        let sent = effects.send(
-            command, to: effects.nodes.all, purpose: .attempt(id, number: number), for: request.attemptWorkload)
+        let sent = effects.send(command, to: effects.nodes.all, purpose: .attempt(id, number: number))
         machine.recordSent(to: sent.asked)
         return recordFailures(sent.failed, effects: &effects)
     }
@@ -70,32 +69,27 @@ extension LockSession {
             leaveQueuesAsSharedHolder(on: NodeSet(node), effects: &effects)
         }
         updateKeys(with: vote, from: node, round: 0, effects: &effects)
-        let action = machine.recordVote(vote, from: node, quorum: grantQuorum(effects), at: effects.context)
+        let action = machine.recordVote(vote, from: node, unconfirmed: unconfirmed(effects), at: effects.context)
         return carryOut(action, effects: &effects)
     }
 
     mutating func recordRaiseVote(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) -> Outcome? {
         guard round == machine.attempt.fencing?.raises else { return nil }
         updateKeys(with: vote, from: node, round: 0, effects: &effects)
-        let action = machine.recordRaiseVote(vote, from: node, quorum: grantQuorum(effects), at: effects.context)
+        let action = machine.recordRaiseVote(vote, from: node, unconfirmed: unconfirmed(effects), at: effects.context)
         return carryOut(action, effects: &effects)
     }
 
     mutating func recordFailures(_ failures: [NodeFailure], effects: inout Effects) -> Outcome? {
         guard !failures.isEmpty else { return nil }
         effects.reportVotes(failures, of: id)
-        let action = machine.recordFailures(failures, quorum: grantQuorum(effects), at: effects.context)
+        let action = machine.recordFailures(failures, unconfirmed: unconfirmed(effects), at: effects.context)
         return carryOut(action, effects: &effects)
     }
 
-    /// Returns the quorum that this attempt needs. Adopting another process's lease needs only a plain majority,
-    /// because it only renews existing keys. The stricter rules for recovering nodes do not apply to renewals.
-    private func grantQuorum(_ effects: borrowing Effects) -> GrantQuorum {
-        guard adoption == nil else { return GrantQuorum(majority: effects.policy.quorum, voters: effects.nodes.all) }
-        var quorum = effects.nodes.grantQuorum(
-            for: request.attemptWorkload, at: machine.attempt.askedAt, policy: effects.policy)
-        quorum.unconfirmed = effects.nodes.unconfirmed(at: effects.context)
-        return quorum
+    /// Returns the nodes whose grants no longer count. The rule does not apply to an adoption, which is a renewal.
+    private func unconfirmed(_ effects: borrowing Effects) -> NodeSet {
+        adoption == nil ? effects.nodes.unconfirmed(at: effects.context) : NodeSet()
     }
 
     private mutating func carryOut(_ action: LockMachine.AttemptAction, effects: inout Effects) -> Outcome? {
@@ -110,7 +104,7 @@ extension LockSession {
             grant(effects: &effects)
             return .granted
         case .noQuorum:
-            guard let reason = refusals.reason(for: machine.attempt.tally, quorum: grantQuorum(effects)) else {
+            guard let reason = refusals.reason(for: machine.attempt.tally, quorum: effects.policy.quorum) else {
                 return nil
             }
             return failAttempt(reason, effects: &effects)
@@ -151,9 +145,6 @@ extension LockSession {
             return nil
         }
         var refusal = refusal(reason, policy: effects.policy)
-        refusal.explainRecovery(
-            of: grantQuorum(effects).recovering, in: machine.attempt.tally, for: request.attemptWorkload,
-            effects: effects)
         let outageEnd = updateOutageAllowance(effects) ? outageAllowance.end : .distantPast
         let isRetried = refusals.decideRetry(
             of: machine.attempt, for: request, outageEnd: outageEnd, marking: &refusal,
@@ -240,8 +231,7 @@ extension LockSession {
     mutating func nextAttempt(after refusal: Refusal, polls: Bool, effects: inout Effects) -> Instant {
         if !polls, updateQueuePosition(after: refusal, effects: &effects) { return effects.now }
         return refusals.planNextAttempt(
-            after: machine.attempt, refusal: refusal, polls: polls, outageEnd: outageAllowance.end,
-            at: &effects.context)
+            after: machine.attempt, refusal: refusal, polls: polls, at: &effects.context)
     }
 
     /// Reports the request's position in the nodes' wait queues. Returns true if the request has not joined them yet,
@@ -264,11 +254,12 @@ extension LockSession {
     mutating func updateOutageAllowance(_ effects: borrowing Effects) -> Bool {
         let policy = effects.policy
         var allowance = policy.quorumWait
-        if effects.nodes.hasHadQuarantine(since: requestedAt, for: request.attemptWorkload, policy: policy) {
-            allowance = allowance + policy.times.length(after: .lostData, for: request.attemptWorkload)
+        if effects.nodes.hasHadQuarantine(since: requestedAt, forTTL: request.ttl, policy: policy) {
+            allowance =
+                allowance + (request.waitsOutQuarantine ? policy.quarantine.forTTL(request.ttl) : policy.reaction)
         }
         let limit = outageAllowance.limit(for: request, allowance: allowance, at: effects.context)
-        let end = effects.nodes.outageEnd(for: request.attemptWorkload, limit: limit, at: effects.context)
+        let end = effects.nodes.outageEnd(forTTL: request.ttl, limit: limit, at: effects.context)
         outageAllowance.update(&request, until: end, at: effects.context)
         return effects.now <= limit
     }

@@ -163,7 +163,7 @@ extension LockSession {
     mutating func handleShortenedKeys(on node: Int, by shortening: Nanoseconds, effects: inout Effects) -> Outcome? {
         if machine.isAcquiring, machine.attempt.nodesWithKey.contains(node),
             let quarantine = effects.nodes.quarantine(
-                of: node, for: request.attemptWorkload, at: machine.attempt.askedAt, policy: effects.policy)
+                of: node, forTTL: request.ttl, at: machine.attempt.askedAt, policy: effects.policy)
         {
             return recordFailures([(node, .quarantined(quarantine, at: effects.now))], effects: &effects)
         }

@@ -24,7 +24,7 @@ extension LockSession {
     mutating func recordReleaseVote(_ vote: Vote, from node: Int, effects: inout Effects) {
         guard machine.state == .releasing else { return }
         // A node that lacks the key could have granted the lock to another client, unless the node is in quarantine.
-        let wasUnprotected = vote.lacksKey && !effects.nodes.keepsOut(request.workload, on: node, at: effects.context)
+        let wasUnprotected = vote.lacksKey && !effects.nodes.keepsOthersOut(on: node, at: effects.context)
         let action = machine.recordReleaseVote(vote, from: node, wasUnprotected: wasUnprotected, policy: effects.policy)
         if minimumHold.keepsKey {
             guard let isKept = MinimumHold.isKept(by: machine.release, policy: effects.policy) else { return }

@@ -38,12 +38,13 @@ struct LockSession: Sendable {
     /// Whether a lost lease is released automatically when its validity ends. Set during shutdown.
     private var releasesAtExpiry = false
 
-    init(_ id: SessionID, request: AcquireRequest, at now: Instant) {
+    init(_ id: SessionID, request: AcquireRequest, reliance: Nanoseconds = .forever, at now: Instant) {
         self.id = id
         self.request = request
         requestedAt = now
         machine = LockMachine(
-            LockTerms(ttl: request.ttl, maximumHold: request.maximumHold, autoRenew: request.autoRenew))
+            LockTerms(
+                ttl: request.ttl, maximumHold: request.maximumHold, autoRenew: request.autoRenew, reliance: reliance))
     }
 
     var want: Want { Want(request.mode) }

@@ -74,12 +74,13 @@ struct SessionTable: Sendable {
     }
 
     /// Creates the session for a reserved ID, and returns its index.
-    mutating func begin(_ session: SessionID, request: consuming AcquireRequest, at now: Instant) -> Int {
+    mutating func begin(_ session: SessionID, request: consuming AcquireRequest, at context: borrowing Context) -> Int {
         let index = Int(session.index)
         precondition(
             entries[index].generation == session.generation && !entries[index].isUsed, "stale or reused session ID")
         entries[index].isUsed = true
-        self[index] = LockSession(session, request: request, at: now)
+        self[index] = LockSession(
+            session, request: request, reliance: context.policy.reliance(onTTL: request.ttl), at: context.now)
         count += 1
         return index
     }

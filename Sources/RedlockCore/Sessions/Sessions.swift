@@ -9,6 +9,8 @@ struct Sessions: Sendable {
     var backlog = Backlog()
     var counters = FencingCounters()
     var permits = LocalPermits()
+    /// Whether any request has been granted yet; see ``OutageAllowance``.
+    var hasGranted = false
 
     var isHolding: Bool { table.heldCount > 0 }
     var deadline: Instant { min(table.deadlines.first?.deadline ?? .distantFuture, localQueues.deadline) }
@@ -21,8 +23,9 @@ struct Sessions: Sendable {
 
 extension Sessions {
     mutating func acquire(_ session: SessionID, request: AcquireRequest, effects: inout Effects) {
-        let index = table.begin(session, request: request, at: effects.now)
+        let index = table.begin(session, request: request, at: effects.context)
         guard !effects.batch.isShuttingDown else { return table[index].abandon(.shutDown, effects: &effects) }
+        if !hasGranted { table[index].request.waitsOutQuarantine = true }
         enqueue(index, effects: &effects)
     }
 
@@ -31,7 +34,7 @@ extension Sessions {
     mutating func adopt(
         _ session: SessionID, request: AcquireRequest, adoption: Adoption, effects: inout Effects
     ) {
-        let index = table.begin(session, request: request, at: effects.now)
+        let index = table.begin(session, request: request, at: effects.context)
         guard !effects.batch.isShuttingDown else { return table[index].abandon(.shutDown, effects: &effects) }
         followUp(table[index].adopt(adoption, effects: &effects), of: index, effects: &effects)
     }

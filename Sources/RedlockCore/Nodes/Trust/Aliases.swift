@@ -3,7 +3,7 @@
 //
 // An alias is not asked to vote. Otherwise one server could vote twice, and one crash would erase two votes.
 //
-// If the first node disconnects from the server, an alias takes over the vote only after the recovery time. By then, no
+// If the first node disconnects from the server, an alias takes over the vote only after a quarantine. By then, no
 // round or lease still depends on a grant that came through the first node.
 
 extension [Node] {
@@ -41,7 +41,7 @@ extension [Node] {
 /// The servers that one node's address reaches now or has reached recently, identified by ``ServerInfo/name``.
 ///
 /// Two URLs may lead to the same server, and one crash would then erase two votes. The rule: *nodes that share a server
-/// have one vote between them.* A former server is remembered for the recovery time (36 s by default), because its
+/// have one vote between them.* A former server is remembered for a quarantine (at least 36 s), because its
 /// grants may still be part of a quorum.
 ///
 /// For example, node 1 disconnects from server A at 12:00:00, and node 2 connects to A at 12:00:10. The two nodes share

@@ -9,14 +9,13 @@ struct NodeTrust: Sendable {
     private(set) var lossTracker = DataLossTracker()
     var primaryCheck = PrimaryCheck()
     var clock = ClockWatch()
-    var veto = VetoTimeout()
     /// The servers that were recently reached at this node's address.
     var names = ServerNames()
     /// Non-nil if this node has no vote, because another node leads to the same server.
     var alias: Alias?
     /// The last jump of the node's clock that started a quarantine.
     private var clockJump = (gain: Nanoseconds.zero, seenAt: Instant.distantPast)
-    /// The end of the last reported quarantine, for ``Workload/request``.
+    /// The end of the last reported quarantine, for the default TTL.
     private var quarantineEnd = Instant.distantPast
     private var warnings: Set<Warning> = []
     private var earlyExpiryReportedAt = Instant.distantPast
@@ -35,44 +34,38 @@ struct NodeTrust: Sendable {
 
     var aliasEnd: Instant { alias?.until ?? .distantFuture }
 
-    /// The quarantine that stops the node from granting new locks at `instant`; nil if there is none.
-    func quarantine(for workload: Workload, at instant: Instant, policy: Policy) -> Quarantine? {
-        let afterLoss = lossTracker.quarantine(for: workload, policy: policy)
-        let afterJump = Quarantine(
-            .clockJumped(by: clockJump.gain), since: clockJump.seenAt,
-            until: clockJump.seenAt + policy.times.length(after: .lostData, for: workload))
-        let latest = afterJump.until > afterLoss.until ? afterJump : afterLoss
-        return instant < latest.until ? latest : nil
+    /// The quarantine that stops the node from granting a lock with this TTL at `instant`; nil if there is none.
+    func quarantine(forTTL ttl: Nanoseconds, at instant: Instant, policy: Policy) -> Quarantine? {
+        let length = policy.quarantine.forTTL(ttl)
+        guard instant < quarantineStart + length else { return nil }
+        guard lossTracker.loss.noticedAt < clockJump.seenAt else { return lossTracker.quarantine(lasting: length) }
+        return Quarantine(.clockJumped(by: clockJump.gain), since: clockJump.seenAt, until: clockJump.seenAt + length)
     }
 
-    /// The time from which the node's grants count, which is normally the end of its quarantine. There are two special
-    /// values:
-    ///
-    /// - The distant past: the node is not in quarantine.
-    /// - The distant future: the node is an ``Alias``, or it is in quarantine and rejects writes.
-    func grantsCountFrom(for workload: Workload, at context: borrowing Context) -> Instant {
-        guard alias == nil else { return .distantFuture }
-        guard let quarantine = quarantine(for: workload, at: context.now, policy: context.policy) else {
-            return .distantPast
-        }
-        return lossTracker.writeError == nil ? quarantine.until : .distantFuture
-    }
+    private var quarantineStart: Instant { max(lossTracker.loss.noticedAt, clockJump.seenAt) }
+
+    /// The node's grants count one quarantine after this time. It is the distant future if the node is an ``Alias``, or
+    /// cannot store the ``DataLossMarker``.
+    var distrustedSince: Instant { alias == nil && lossTracker.writeError == nil ? quarantineStart : .distantFuture }
 
     /// Returns why a grant of this command would be ignored: the node is in quarantine, or is the same server as
     /// another node. Returns nil if a grant would count. Only then is the command worth sending.
     ///
-    /// During a data-loss quarantine, we must not restore our missing key in the background either. The node may have
-    /// granted the lock to another client before losing its data. Our restored key would hide that grant from our next
-    /// renewal.
+    /// Just after a data loss, we must not restore our missing key in the background either. The node may have granted
+    /// the lock to another client before losing its data. Our key would keep that client from reclaiming its own, and
+    /// would hide the grant from our next renewal.
     func reasonNotToCount(_ content: PendingCommand.Content, sentAt: Instant, at context: borrowing Context) -> Vote
         .Failure?
     {
         let policy = context.policy
         if let alias { return .sameServer(as: alias.first) }
-        let hasLostData = sentAt < lossTracker.loss.quarantineEnd(for: content.workload, policy: policy)
-        guard content.command.isAcquire || content.isOptionalRepair && hasLostData,
-            let quarantine = quarantine(for: content.workload, at: sentAt, policy: policy)
-        else { return nil }
+        var ttl = Nanoseconds.zero
+        if case .acquire(let milliseconds, _) = content.command.verb {
+            ttl = .milliseconds(milliseconds)
+        } else if !content.isOptionalRepair || lossTracker.loss.noticedAt + policy.reaction <= sentAt {
+            return nil
+        }
+        guard let quarantine = quarantine(forTTL: ttl, at: sentAt, policy: policy) else { return nil }
         return lossTracker.writeError.map { .errorReply($0) } ?? .quarantined(quarantine, at: context.now)
     }
 
@@ -106,7 +99,7 @@ struct NodeTrust: Sendable {
     {
         let before = lossTracker
         let marker = lossTracker.observe(
-            info, isHandshake: isHandshake, askedAt: askedAt, lastContact: primaryCheck.reachedAt, at: batch.context)
+            info, isHandshake: isHandshake, askedAt: askedAt, lastContact: primaryCheck.reachedAt, at: &batch.context)
         if lossTracker.loss != before.loss { beginQuarantine(after: before, into: &batch) }
         if let earlier = before.seen, info.incarnation != earlier.incarnation {
             primaryCheck.observeNewServer(uptime: info.uptime, at: batch.now)
@@ -119,10 +112,7 @@ struct NodeTrust: Sendable {
             let cost = "each new process waits for a quarantine, and a flush may go unnoticed"
             warn(.serverInfo, report: .unverified(node: node, "\(cost) (\(reason))"), into: &batch)
         }
-        guard var marker else { return nil }
-        marker.id = batch.context.random()
-        lossTracker.proposedID = marker.id
-        return Command(marker: marker.description, insteadOf: info.marker)
+        return marker.map { Command(marker: $0.description, insteadOf: info.marker) }
     }
 
     private mutating func beginQuarantine(after before: DataLossTracker, into batch: inout Batch) {
@@ -130,12 +120,16 @@ struct NodeTrust: Sendable {
         // clock is ahead. The quarantine that starts here covers that risk.
         if lossTracker.seen?.incarnation != before.seen?.incarnation { clock = ClockWatch() }
         let isWorse = lossTracker.loss.cause > before.loss.cause
-        let isNew = quarantineEnd <= batch.now || lossTracker.changeSeenAt != before.changeSeenAt || isWorse
+        // A server that keeps evicting restarts its quarantine at every probe, which is reported only once.
+        let isSameServer = lossTracker.seen?.incarnation == before.seen?.incarnation
+        let keepsEvicting = isSameServer && before.quarantine(lasting: .zero).reason == .eviction
+        let hasChanged = lossTracker.changeSeenAt != before.changeSeenAt && !keepsEvicting
+        let isNew = quarantineEnd <= batch.now || hasChanged || isWorse
         announceQuarantine(isNew: isNew, into: &batch)
     }
 
     private mutating func announceQuarantine(isNew: Bool, into batch: inout Batch) {
-        guard let quarantine = quarantine(for: .request, at: batch.now, policy: batch.policy) else { return }
+        guard let quarantine = quarantine(forTTL: .zero, at: batch.now, policy: batch.policy) else { return }
         if isNew { batch.report(.quarantined(node: node, quarantine)) }
         quarantineEnd = quarantine.until
     }

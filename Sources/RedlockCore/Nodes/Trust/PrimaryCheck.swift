@@ -17,8 +17,8 @@
 /// - 0 s: The server is confirmed as the primary for the last time.
 /// - 0.1 s: Its replica is promoted.
 /// - 2.5 s: New rounds stop counting the old primary's votes.
-/// - 3 s: Attempts that are still undecided stop counting those votes too.
-/// - 3.1 s or later: The new primary's quarantine ends.
+/// - 32.2 s: The last lease that the old primary has granted or renewed ends.
+/// - 36.1 s or later: The new primary's quarantine ends.
 struct PrimaryCheck: Sendable {
     /// The start time of the last connection attempt that reached the server.
     private(set) var reachedAt = Instant.distantPast
@@ -43,7 +43,7 @@ struct PrimaryCheck: Sendable {
 
     /// Returns the time at which to open a new connection, to check that the server is still the primary.
     ///
-    /// The basic interval is half of ``QuarantineTimes/reaction``, which leaves a holder the other half to restore its
+    /// The basic interval is half of ``Policy/reaction``, which leaves a holder the other half to restore its
     /// key after a failover. A longer interval applies while replies on the open connection confirm the primary.
     ///
     /// - Parameters:
@@ -52,7 +52,7 @@ struct PrimaryCheck: Sendable {
     ///   - openDial: The start of the newest connection attempt that is still open. The longer interval also counts
     ///     from there, so that a slow login to a healthy server is not repeated.
     func due(overdueAt: Instant, openDial: Instant, policy: Policy) -> Instant {
-        let withoutEvidence = max(reachedAt + policy.times.reaction / 2, triedAt + policy.dialSpacing)
+        let withoutEvidence = max(reachedAt + policy.reaction / 2, triedAt + policy.dialSpacing)
         guard hasEvidence else { return withoutEvidence }
         return min(max(triedAt, openDial) + Limits.dialIntervalWithEvidence, max(overdueAt, withoutEvidence))
     }

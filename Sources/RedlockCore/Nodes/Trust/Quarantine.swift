@@ -3,9 +3,8 @@ package struct Quarantine: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
         /// A client noticed at ``Quarantine/since`` that the node may have lost data.
         case dataLoss(DataLossMarker.Cause)
-        /// The node grants locks again after a data loss, but leases that it lost may still be valid. So a job can use
-        /// this node's grant only if all other nodes grant too.
-        case recovering
+        /// A data loss on a server that has evicted keys because its memory was full.
+        case eviction
         /// The node's wall clock jumped forward by this much, so keys expired early. The client noticed the jump at
         /// ``Quarantine/since``.
         case clockJumped(by: Nanoseconds)

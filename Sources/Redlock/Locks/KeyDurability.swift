@@ -1,0 +1,46 @@
+internal import RedlockCore
+
+/// Decides whether one node will keep a ticket's key through a crash, a failover and a full memory.
+///
+/// No process restores a ticket's key, and the quarantine covers only a TTL of up to 60 s. The rule: *a node keeps the
+/// key once the key is on its disk and on each replica that it lists, provided that the node does not evict.*
+///
+/// With `appendfsync everysec`, Redis does not report which writes are on disk. But if no sync is running at 0 s, the
+/// key is in the log, and a sync begins by 1.1 s. So if none is running at 1.2 s either, that sync has finished.
+struct KeyDurability {
+    enum State: Equatable {
+        case kept
+        /// The node may keep the key later. The text says what is missing.
+        case pending(String)
+        /// The node's configuration rules it out. The text gives the reason.
+        case never(String)
+    }
+
+    private static let syncInterval = Nanoseconds.milliseconds(1_200)
+
+    /// The server and the end of its replication stream when it was first seen with the key.
+    private var first: (incarnation: String?, offset: Int64)?
+    private var syncBegunBy = Instant.distantFuture
+
+    /// Takes a sample of the node, and returns what all samples show.
+    ///
+    /// - Parameter hasKey: Whether the node had the key just before it reported `info`.
+    mutating func observe(_ info: ServerInfo, hasKey: Bool, askedAt: Instant, answeredAt: Instant) -> State {
+        if let policy = info.evictionPolicy { return .never("the server can evict keys (\(policy))") }
+        guard let persistence = info.persistence, persistence.diskSync != .never else {
+            return .never("the server does not write every change to disk")
+        }
+        if !hasKey || first?.incarnation != info.incarnation { self = KeyDurability() }
+        guard hasKey else { return .pending("the server does not have the key") }
+        let offset = first?.offset ?? persistence.writtenOffset
+        first = (info.incarnation, offset)
+
+        guard persistence.diskSync != .pending else { return .pending("the key is not on disk yet") }
+        syncBegunBy = min(syncBegunBy, answeredAt + Self.syncInterval)
+        guard persistence.diskSync == .everyWrite || syncBegunBy <= askedAt else {
+            return .pending("the key is not on disk yet")
+        }
+        let isReplicated = offset <= persistence.replicatedOffset && info.replicas?.following == info.replicas?.listed
+        return isReplicated ? .kept : .pending("a replica has not received the key")
+    }
+}

@@ -1,0 +1,79 @@
+internal import RedlockCore
+
+/// Checks that a quorum of nodes keeps the key of a ticket that outlasts the quarantine; see ``KeyDurability``.
+package struct TicketCheck {
+    private static let interval = Nanoseconds.milliseconds(100)
+    private static let timeLimit = Nanoseconds.seconds(10)
+
+    private let redlock: Redlock
+    private let resource: Resource
+    private let key: [UInt8]
+
+    /// Returns nil if the quarantine covers the TTL, or if the user has set the quarantine.
+    package init?(_ resource: Resource, ttl: Duration, of redlock: Redlock) {
+        guard redlock.configuration.quarantine == .automatic, Nanoseconds(ttl) > QuarantineLength.longestCoveredTTL
+        else { return nil }
+        self.redlock = redlock
+        self.resource = resource
+        key = redlock.configuration.keyPrefixBytes + resource.bytes
+    }
+
+    /// Throws if the nodes' configuration rules out the ticket, so that the caller need not wait for the lock first.
+    package func checkConfiguration() async throws(RedlockError) {
+        var nodes = redlock.nodes.map { _ in KeyDurability() }
+        _ = try await sample(&nodes, ownerID: nil)
+    }
+
+    /// Waits until a quorum keeps the lease's key, even if the task is cancelled.
+    package func waitUntilKept(_ lease: Lease) async throws(RedlockError) {
+        let driver = lease.driver
+        let deadline = driver.clock.now() + Self.timeLimit
+        var nodes = redlock.nodes.map { _ in KeyDurability() }
+        while true {
+            let states = try await sample(&nodes, ownerID: lease.state.ownerID)
+            if redlock.majority.isMet(by: NodeSet(first: nodes.count).filter { states[$0] == .kept }) { return }
+            if let loss = lease.loss { throw loss }
+            guard lease.isValid, driver.clock.now() < deadline else {
+                throw refusal(.unavailable, states: states, advice: "Retry")
+            }
+            await Sleep(until: driver.clock.now() + Self.interval, isInterruptible: false).wait(on: driver)
+        }
+    }
+
+    /// Asks all nodes once. Throws if too many of them can never keep the key.
+    private func sample(_ nodes: inout [KeyDurability], ownerID: OwnerID?) async throws(RedlockError)
+        -> [KeyDurability.State]
+    {
+        var request = AdminRequest.send([Command(asking: .key, key: key), Command(asking: .persistence)])
+        request.endsAtQuorum = ownerID == nil
+        let askedAt = redlock.driver.clock.now()
+        var states: [KeyDurability.State] = []
+        for (node, answers) in await redlock.ask(request, inPartitionOf: key).enumerated() {
+            guard case .key(let report) = answers.all.first, case .identity(.server(let info)) = answers.all.last else {
+                states.append(.pending("the server is unavailable"))
+                continue
+            }
+            let hasKey = ownerID != nil && report.value?.owner?.ownerID == ownerID
+            states.append(nodes[node].observe(info, hasKey: hasKey, askedAt: askedAt, answeredAt: answers.at))
+        }
+        let unfit = NodeSet(first: nodes.count).filter { if case .never = states[$0] { true } else { false } }
+        guard redlock.majority.isOutOfReach(without: unfit) else { return states }
+        let reasons = states.indices.map { unfit.contains($0) ? states[$0] : .kept }
+        throw refusal(
+            .invalidArgument, states: reasons, advice: "Set `appendonly yes` and `maxmemory-policy noeviction`")
+    }
+
+    private func refusal(_ code: RedlockError.Code, states: [KeyDurability.State], advice: String) -> RedlockError {
+        let reasons = zip(redlock.nodes, states).compactMap { node, state -> String? in
+            switch state {
+            case .kept: nil
+            case .pending(let reason), .never(let reason): "\(node): \(reason)"
+            }
+        }
+        return RedlockError(
+            code,
+            "a ticket with a ttl above 60 s needs nodes that keep its key (\(reasons.joined(separator: "; "))). "
+                + "\(advice), or hold the lock in a running process, with `redlock run` or `withLock`",
+            resource: resource)
+    }
+}
