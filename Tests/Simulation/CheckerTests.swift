@@ -35,15 +35,6 @@ struct CheckerTests {
                 story.meet(1, 1, run: "b", at: 1_000)
             }
         case .validity: pair { $0.hold(0, at: 100, until: $1 ? 2_079 : 2_078) }
-        case .veto:
-            pair { story, isBroken in
-                story.restart(0, at: 50)
-                story.meet(0, 0, run: "a", at: 60)
-                story.ask(0, at: 3_500)
-                let attempt = story.attempt(0, at: 3_500, on: [0, 1])
-                if !isBroken { story.add(.connectionEnded(client: 0, node: 2), at: 3_500) }
-                story.grant(0, attempt, at: 3_501, until: 5_000)
-            }
         case .retention, .clockGain: preconditionFailure("its mutants show it")
         case .quorumMargin:
             pair { story, isBroken in

@@ -156,7 +156,7 @@ extension RunState {
                 "expired \(subject) \(Format.measured(key.timeLeft)) early, by the holder's clock"
             )
         }
-        if case let gain = nodes[key.node].clockGain(since: since), gain >= key.timeLeft {
+        if case let gain = nodes[key.node].clockGain(since: since), gain >= key.timeLeft + key.promise.surplus {
             return (.clockSteps, key.node, "expired \(subject) after a clock step of \(Format.measured(gain))")
         }
         if cause == .unseen || cause == .restart && !options.toleratesAmnesia { return (.memory, key.node, loss) }
@@ -220,15 +220,10 @@ extension RunState {
 extension RunState {
     /// Returns the nodes that lack the lease's key, and whose grants would count toward the competitor's quorum.
     func freeNodes(despite lease: ObservedLease, for competitor: Int, at moment: Int64) -> NodeSet {
-        let all = clients[lease.client].nodes
-        let lacking = all.filter {
+        clients[lease.client].nodes.filter {
             nodes[$0].isUp && !nodes[$0].isReplica && !hasKey(of: lease.attempt, on: $0, at: moment)
+                && standing(of: $0, for: competitor, at: moment) == .trusted
         }
-        let granting = lacking.filter { standing(of: $0, for: competitor, at: moment) != .quarantined }
-        let hasVeto = all.subtracting(granting).contains {
-            options.runsJobs(competitor) || answers($0, to: competitor, at: moment)
-        }
-        return !hasVeto ? granting : granting.filter { standing(of: $0, for: competitor, at: moment) == .trusted }
     }
 
     /// Whether the client is certain to receive a vote from the node. After a fault, this is false until the client has
@@ -267,7 +262,7 @@ extension RunState {
         }
         if key.promise.isRepairRefused { return "the node had another client's key" }
         if key.grantedAt > quarantine.lowerBound { return "its attempt was still in progress" }
-        let reaction = clients[key.holder].quarantineTimes.reaction.count
+        let reaction = min(clients[key.holder].shortestQuarantine.count, 3 * Format.second)
         let toReconnect = reaction / 6 + options.connectTimeout
         let needed = max(reaction, toReconnect)
         return key.quarantine < needed ? "with its settings, noticing a loss can take \(Format.length(needed))" : nil

@@ -38,7 +38,7 @@ package struct Checker: Sendable {
         ]
         if evidence == .everything {
             all += [
-                Validity(), QuarantineRule(), Veto(), Ownership(), RepairRule(), Answers(), RequestLimits(),
+                Validity(), QuarantineRule(), Ownership(), RepairRule(), Answers(), RequestLimits(),
                 ReportedTimes(), Deadlines(),
                 LossNotice(), ClientClockGain(), RunOnce(), MinimumHolds(), TrueRefusals(),
             ]

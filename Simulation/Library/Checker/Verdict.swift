@@ -74,11 +74,8 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// The run was stuck: an engine's timer fired repeatedly without any effect, the run exceeded its maximum number of
     /// steps, or an engine's state was corrupt.
     case progress
-    /// A client counted a grant from a quarantined or recovering node when that was not allowed, or an attempt took
-    /// longer than the quarantine.
+    /// A client counted a grant from a quarantined node, or an attempt took longer than the quarantine.
     case quarantine
-    /// A grant depended on a recovering node, although another node had refused or could still answer.
-    case veto
     /// A holder lost its lock because of restarts or failovers, although it could reach the nodes.
     case retention
     /// A client warned about a node whose clock and keys were intact, or a new process had to wait for longer than one

@@ -188,16 +188,13 @@ extension Clients {
         }
     }
 
-    /// Adds a quarantine to the trace. The report has its end for requests, and jobs may wait longer.
+    /// Adds a quarantine to the trace. The report has its end for the default TTL, and a longer TTL waits longer.
     private func trace(_ report: Report, client: Int, timeline: inout Timeline) {
-        guard case .quarantined(let index, var quarantine) = report else { return }
-        if options.runsJobs(client) {
-            let times = options.quarantineTimes(of: client, ttl: options.ttl(of: client))
-            quarantine.until = times.end(of: quarantine, for: .job)
-        }
+        guard case .quarantined(let index, let quarantine) = report else { return }
+        let end = quarantine.since + Nanoseconds(options.quarantine(of: client, ttl: options.ttl(of: client)))
         timeline.trace(
             .quarantine, client: client, node: processes[client].view[index],
-            value: time(of: quarantine.until, client: client),
+            value: time(of: end, client: client),
             quarantine.reason.words)
     }
 }

@@ -95,7 +95,7 @@ extension Clients {
             maximumAttempts: limits.attempts > 0 ? limits.attempts : nil, autoRenew: autoRenew,
             maximumHold: limits.hold > 0 ? Nanoseconds(limits.hold) : nil,
             minimumHold: terms.minimumHold, mode: keys.count > 1 ? .several : terms.mode,
-            workload: options.runsJobs(client) ? .job : .request,
+            waitsOutQuarantine: options.runsJobs(client),
             wallClock: options.wantsToken(client, for: resource)
                 ? WallClockReading(microseconds: wallClock(of: client, at: timeline.now), at: time) : nil)
         request.isScoped = workers[worker].hasBody

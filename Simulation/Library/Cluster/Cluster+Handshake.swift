@@ -49,7 +49,6 @@ extension SimulatedNode {
             : ServerInfo(name: name, incarnation: "\(node)/\(failovers)", clock: clock, marker: stored.marker)
         serverInfo.isReplica = stored.isReplica
         if store == .redis, !wasPromoted, let primarySince {
-            serverInfo.hasAlwaysBeenAlone = true
             serverInfo.uptime = clock - Nanoseconds(primarySince)
         }
         return serverInfo

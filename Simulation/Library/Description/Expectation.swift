@@ -34,6 +34,8 @@ package struct Expectation: Sendable {
 
     init(_ text: String) throws {
         self.text = text
+        // Files of version 0.1 may name the oracle `veto`, which checked a part of the quarantine.
+        let text = text.replacing("veto", with: "quarantine")
         let word = text.prefix { $0 != " " }
         let value = SettingValue(name: "--expect \(word)", text: String(text.dropFirst(word.count + 1)))
         switch word {

@@ -65,7 +65,7 @@ extension FaultSchedule {
             uniqueKeysWithValues: (RunSetting.all + RunSetting.details).map { ($0.name, $0.write(options)) })
         // A default may not be written where its setting does not apply. Neither may the lock of an adapter.
         for setting in RunSetting.all
-        where ["persistence", "quarantine", "clock-watch", "quorum", "retry-delay"].contains(setting.name)
+        where ["persistence", "clock-watch", "quorum", "retry-delay"].contains(setting.name)
             && settings[setting.name] == setting.defaultValue
         {
             settings[setting.name] = nil

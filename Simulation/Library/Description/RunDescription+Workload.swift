@@ -17,7 +17,7 @@ extension Load {
             help: "how long the lock is held, or a range such as 10ms..2s (requests 50ms, job 1m, leader forever)"),
         Option(
             "wait", value: .text("TIME"),
-            help: "how long to wait for a holder; a quarantine does not count (requests 0s, otherwise forever)"),
+            help: "how long to wait for a holder (requests 0s, otherwise forever)"),
         Option("locks", value: .text("N"), help: "number of distinct lock names, at most \(lockLimit) (1000)"),
         Option(
             "duration", value: .text("TIME"),
@@ -57,11 +57,6 @@ extension RunDescription {
         guard load.kind == .requests else {
             try refuse(["locks"], because: "a \(load.kind) has one lock; use --workload requests")
             options.jobClients = options.clients
-            if settings["quarantine", default: "auto"] != "auto", options.toleratesAmnesia {
-                var fixed = ClientSettings()
-                fixed.quarantine = options.quarantine
-                options.clientSettings = Array(repeating: fixed, count: options.clients)
-            }
             return
         }
         options.resources = try value("locks", default: "1000").integer(in: 1...Load.lockLimit)
@@ -92,7 +87,8 @@ extension RunDescription {
     /// deviations.
     private func workersPerClient(for load: Load, options: SimulationOptions) throws -> Int {
         guard let interval = load.interval else { return 1 }
-        let quarantine = load.kind == .requests ? options.quarantine : options.recovery
+        // A process that has not yet had a grant waits for the whole quarantine.
+        let quarantine = options.usualQuarantine
         let longest = load.wait + load.work.upperBound + options.connectTimeout + quarantine + 3 * options.patience
         let mean = Double(min(longest, load.end)) / Double(interval)
         let workers = Int(mean + 5 * mean.squareRoot())

@@ -31,6 +31,10 @@ package struct RunDescription: Sendable {
                 throw UsageError("--\(line.name) is given twice")
             }
         }
+        // In files of version 0.1, `recovery` is the time that outlasts the leases of the run.
+        if let length = settings.removeValue(forKey: "recovery"), settings["lock"] != "textbook" {
+            settings["quarantine"] = settings["quarantine"] ?? length
+        }
     }
 
     /// The lines as options of a command.
@@ -162,7 +166,7 @@ extension RunDescription {
         let options = try configuration()
         let work = try value("work", default: hasLoad ? "1m" : "0s").timeRange(or: ["forever": 0]).upperBound
         let requests = try 5 * value("rate", default: "1/s").interval()
-        let aftermath = max(options.ttl + options.longestRecovery, work) + 4 * Format.second
+        let aftermath = max(options.ttl + max(options.usualQuarantine, SimulationOptions.automaticQuarantine(ttl: 0)), work) + 4 * Format.second
         let times = try faults.map { try $0.timeNeeded() } + steps.map { try $0.time() }
         let needed = max(times.reduce(0, max) + aftermath, requests)
         return min(needed, SettingValue.longestTime)

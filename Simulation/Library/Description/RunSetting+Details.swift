@@ -24,7 +24,6 @@ extension RunSetting {
     ]
 
     private static let ofClients: [RunSetting] = [
-        RunSetting("recovery", for: \.recovery, as: .time()).refining("quarantine"),
         RunSetting("backoff", for: \.retryDelay, as: .time(atLeast: Format.millisecond)),
         RunSetting("backoff-jitter", for: \.retryJitter, as: .time()),
         RunSetting("fallback-delay", for: \.fallbackDelay, as: .time(atLeast: Format.millisecond)),

@@ -50,7 +50,7 @@ extension RunSetting {
 
     static let names =
         all.map(\.name) + (Load.options + randomness).map(\.name) + details.map(\.name) + [
-            "heal", "end", "simulated-only",
+            "heal", "end", "simulated-only", "recovery",
         ]
 
     static let deployment = [
@@ -97,16 +97,13 @@ extension RunSetting {
             options.autoRenewing = isOn ? 1_000 : 0
         }.forUsers("on|off", default: "on", help: "renew leases automatically"),
         RunSetting(
-            "quarantine",
+            "quarantine", for: \.quarantine,
             as: .time(
                 atLeast: Format.second, atMost: SettingValue.longestTime,
-                or: ["off": 0, "auto": QuarantineTimes.standard.request.count]), get: { $0.quarantine }
-        ) { options, length in
-            options.quarantine = length
-            options.recovery = QuarantineTimes(all: Nanoseconds(length)).recovery.count
-        }.forUsers(
+                or: ["off": 0, "auto": SimulationOptions.automatic])
+        ).forUsers(
             "TIME", default: "auto",
-            help: "pause after a restart or a failover: a time, off, or auto for 3s with requests and 36s with jobs"),
+            help: "pause after a node has lost data: a time, off, or auto for 36s to 66s, depending on the TTL"),
         RunSetting("fencing", as: .onOff, get: { $0.fencedClients > 0 }) { options, isOn in
             options.fencedClients = isOn ? options.clients : 0
         }.forUsers("on|off", default: "off", help: "the protected resource checks fencing tokens"),

@@ -72,36 +72,20 @@ struct DataLoss: Sendable {
 }
 
 /// What a node's grant is worth to a client, by "Restarts and failovers" in docs/guarantees.md.
-enum Standing: Comparable, Sendable {
-    case quarantined, recovering, trusted
+enum Standing: Sendable {
+    case quarantined, trusted
 }
 
 extension RunState {
-    private func quarantineTimes(of client: Int) -> QuarantineTimes {
-        options.quarantineTimes(of: client, ttl: clients[client].shortestRenewedTTL ?? 0)
-    }
-
-    /// The client's quarantine after the node's last loss of data. A server that came back empty looks new to a new
-    /// process, and so does one that no client has reached for longer than any job's quarantine.
-    func quarantine(of node: Int, for client: Int) -> Int64 {
-        let times = quarantineTimes(of: client)
-        guard options.runsJobs(client), let loss = nodes[node].dataLoss else { return times.request.count }
-        // A live run shows no handshakes, so there any server may look new to a process that was restarted.
-        let contact = self[client: client, node: node].firstContact
-        let looksNew =
-            contact.map { $0.lookedNew && $0.at >= loss.at } ?? (evidence == .probes && clients[client].beganAt > 0)
-        let idleTime = loss.noticedAt - loss.at + nodes[node].clockGain(since: loss.at)
-        return looksNew || idleTime > SimulationOptions.longestJobQuarantine ? times.shortest.count : times.job.count
-    }
-
     /// Clients measure the quarantine by their own clocks and by that of the node, so this takes the fastest of them.
-    func standing(of node: Int, for client: Int, at moment: Int64) -> Standing {
+    ///
+    /// - Parameter ttl: The TTL that the client asks for; by default, that of its latest attempt.
+    func standing(of node: Int, for client: Int, ttl: Int64? = nil, at moment: Int64) -> Standing {
         guard options.toleratesAmnesia, let loss = nodes[node].dataLoss, !loss.isHidden[client] else { return .trusted }
         guard loss.noticedAt <= moment else { return .quarantined }
         let fastest = Clock(
             reading: nodes[node].clockGain(since: loss.noticedAt), rate: loss.fastestRate, at: loss.noticedAt)
-        let age = fastest.reading(at: moment)
-        guard age >= quarantine(of: node, for: client) else { return .quarantined }
-        return age < quarantineTimes(of: client).recovery.count ? .recovering : .trusted
+        let length = options.quarantine(of: client, ttl: ttl ?? clients[client].ttl)
+        return fastest.reading(at: moment) < length ? .quarantined : .trusted
     }
 }

@@ -2,12 +2,10 @@ import RedlockCore
 
 /// The state of a client process, as reconstructed from the history of the run.
 struct ObservedClient: Sendable {
-    let quarantineTimes: QuarantineTimes
+    let shortestQuarantine: Nanoseconds
     let driftPartsPerMillion: Int64
-    let workload: Workload
-    /// The shortest TTL that it has asked for, where a lease without renewal counts as zero. All its jobs wait as long
-    /// as that TTL requires.
-    var shortestRenewedTTL: Int64?
+    /// The TTL of its latest attempt, which determines its quarantine.
+    var ttl: Int64
     var isDown = false
     var pauses = 0
     var isShuttingDown = false
@@ -22,9 +20,9 @@ struct ObservedClient: Sendable {
     private(set) var lists: [NodeSet] = []
 
     init(_ index: Int, options: SimulationOptions) {
-        quarantineTimes = options.quarantineTimes(of: index)
+        shortestQuarantine = Nanoseconds(options.quarantine(of: index, ttl: 0))
         driftPartsPerMillion = options.drift(of: index)
-        workload = options.runsJobs(index) ? .job : .request
+        ttl = options.ttl(of: index)
     }
 
     var isRunning: Bool { pauses == 0 && !isDown }

@@ -8,9 +8,7 @@ struct ObservedConnection: Sendable {
     /// Zero for none.
     private(set) var connection: UInt32 = 0
     private(set) var readyAt = Clock.never
-    /// When the client's process first met the node, and whether the node then showed no sign of earlier use.
-    private(set) var firstContact: (at: Int64, lookedNew: Bool)?
-    /// Until when the client may treat the node as quarantined or recovering.
+    /// Until when the client may treat the node as quarantined.
     private(set) var mayWaitUntil = -Clock.never
     /// Until when the client's own quarantine of the node may last.
     private(set) var quarantinedUntil = Instant.distantPast
@@ -30,11 +28,9 @@ struct ObservedConnection: Sendable {
         }
         guard options.toleratesAmnesia, case .success(let serverInfo) = handshake.primary else { return }
         let record = serverInfo.ownMarker
-        firstContact = firstContact ?? (now, serverInfo.marker == nil || record?.cause == .firstUse)
         let age = record.map { (serverInfo.clock ?? .zero) - $0.noticedAt } ?? .zero
         let hasChanged = markerID != nil && markerID != record?.id
-        let isRestored = serverInfo.marker.map { DataLossMarker($0)?.cause ?? .restored } == .restored
-        let length = client.quarantineTimes.length(after: isRestored ? .restored : .lostData, for: client.workload)
+        let length = client.shortestQuarantine
         quarantinedUntil = max(quarantinedUntil, client.time(at: now) + (hasChanged ? length : length - age))
         mayReclaimUntil = max(mayReclaimUntil, client.time(at: now) + length - age)
         if age.count <= options.longestQuarantine || hasChanged {
@@ -49,8 +45,5 @@ struct ObservedConnection: Sendable {
         unanswered = 0
     }
 
-    mutating func endProcess() {
-        firstContact = nil
-        markerID = nil
-    }
+    mutating func endProcess() { markerID = nil }
 }

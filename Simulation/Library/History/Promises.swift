@@ -1,7 +1,7 @@
 import RedlockCore
 
 /// A node that sets or renews a key *promises* to keep the key for the TTL minus the drift allowance, measured on the
-/// holder's clock.
+/// holder's clock. A holder may rely on a long TTL only as far as the quarantine covers it, so the promise ends there.
 ///
 /// A lease depends on a quorum of promises, and any two quorums share a node. So two correct clients can hold one lock
 /// only if a node breaks a promise and grants the key to the other client. Such a grant is a ``DoubleGrant``. The
@@ -9,6 +9,9 @@ import RedlockCore
 struct Promise: Sendable {
     var until = Instant.distantPast
     var madeAt = Clock.never
+    /// The part of the key's TTL on which the holder may rely, and the rest.
+    var length: Int64 = 0
+    var surplus: Int64 = 0
     /// The reading of the node's clock at which the key expires.
     var expiresAt = Int64.min
     /// The node's standing when it granted the attempt; nil if it did not.
@@ -117,21 +120,25 @@ extension RunState {
         guard command.isGranted else { return update }
 
         let start = byDeposed ? lastConfirmedTime(of: attempt.client, onDeposed: node) : time(of: attempt.client)
-        let end = start + (ttl - clients[attempt.client].drift(of: ttl))
+        let length = min(ttl, Nanoseconds(options.reliance(of: attempt.client, ttl: attempt.ttl)))
+        let end = start + (length - clients[attempt.client].drift(of: length))
         if end >= update.promise.until {
             update.promise.until = end
             update.promise.madeAt = now
+            update.promise.length = length.count
+            update.promise.surplus = (ttl - length).count
             update.promise.expiresAt = nodes[node].clock.reading(at: now) + ttl.count
             // The new primary does not know what the old one grants.
             update.promise.loss = byDeposed ? (.restart, now) : nil
             update.promise.isByDeposed = byDeposed
         }
         if command.isAcquire {
-            update.promise.standing = byDeposed ? .trusted : standing(of: node, for: attempt.client, at: now)
+            update.promise.standing =
+                byDeposed ? .trusted : standing(of: node, for: attempt.client, ttl: attempt.ttl, at: now)
         }
         update.doubleGrants = others.filter { self[attempt: $0].excludes(attempt) }.map {
             DoubleGrant(
-                attempts: [$0, command.attempt], key: missingKey(of: $0, on: node, for: attempt.client, at: now),
+                attempts: [$0, command.attempt], key: missingKey(of: $0, on: node, for: attempt),
                 isByDeposed: byDeposed)
         }
         return update
@@ -172,18 +179,20 @@ extension RunState {
     /// The circumstances under which a node lacks the key of a lease.
     func missingKey(of lease: ObservedLease, on node: Int, for competitor: Int, at moment: Int64) -> MissingKey {
         let promise = evidence == .probes ? presumedPromise(to: lease, on: node) : promises[lease.attempt, on: node]
-        return missingKey(promise, holder: lease.client, lease: lease.id, on: node, for: competitor, at: moment)
-    }
-
-    private func missingKey(of number: Int32, on node: Int, for competitor: Int, at moment: Int64) -> MissingKey {
-        let attempt = self[attempt: number]
         return missingKey(
-            promises[number, on: node], holder: attempt.client, lease: attempt.lease, on: node, for: competitor,
+            promise, holder: lease.client, lease: lease.id, on: node, for: competitor, ttl: clients[competitor].ttl,
             at: moment)
     }
 
+    private func missingKey(of number: Int32, on node: Int, for competitor: ObservedAttempt) -> MissingKey {
+        let attempt = self[attempt: number]
+        return missingKey(
+            promises[number, on: node], holder: attempt.client, lease: attempt.lease, on: node, for: competitor.client,
+            ttl: competitor.ttl, at: now)
+    }
+
     private func missingKey(
-        _ promise: Promise, holder: Int, lease: Int?, on node: Int, for competitor: Int, at moment: Int64
+        _ promise: Promise, holder: Int, lease: Int?, on node: Int, for competitor: Int, ttl: Int64, at moment: Int64
     ) -> MissingKey {
         let time = clients[holder].time(at: moment)
         return MissingKey(
@@ -191,15 +200,16 @@ extension RunState {
             timeLeft: promise.lasts(until: time) ? (promise.until - time).count : 0,
             hasExpired: nodes[node].highestReading(during: min(promise.madeAt, moment)...moment) >= promise.expiresAt,
             grantedAt: lease.map { leases[$0].grantedAt } ?? Clock.never, dataLoss: nodes[node].dataLoss,
-            standing: standing(of: node, for: competitor, at: moment), quarantine: quarantine(of: node, for: competitor)
-        )
+            standing: standing(of: node, for: competitor, ttl: ttl, at: moment),
+            quarantine: options.quarantine(of: competitor, ttl: ttl))
     }
 
     /// A live run does not show votes. So any node may have voted in the lease's last round, and only a loss after the
     /// start of that round can have taken the key.
     private func presumedPromise(to lease: ObservedLease, on node: Int) -> Promise {
-        let roundStart = max(lease.start, min(lease.end - options.ttl, lease.renewedAt)) - evidence.delay
-        var promise = Promise(until: lease.validUntil, madeAt: roundStart)
+        let length = min(options.ttl, options.reliance(of: lease.client, ttl: options.ttl))
+        let roundStart = max(lease.start, min(lease.end - length, lease.renewedAt)) - evidence.delay
+        var promise = Promise(until: lease.validUntil, madeAt: roundStart, length: length)
         if let loss = nodes[node].dataLoss, loss.at >= roundStart { promise.loss = (.restart, loss.at) }
         let shortage = lastFault([.evict], on: node, during: roundStart...now)
         if nodes[node].unseenLossAt >= min(roundStart, shortage?.at ?? roundStart) {

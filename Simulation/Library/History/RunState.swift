@@ -121,7 +121,7 @@ extension RunState {
                     client: client, resource: options.representative(names[0]), names: names, mode: mode, ttl: ttl,
                     start: now, began: time(of: client)))
             promises.addAttempt()
-            clients[client].shortestRenewedTTL = min(clients[client].shortestRenewedTTL ?? ttl, ttl)
+            clients[client].ttl = ttl
         // An operator's release takes the key away, but the holder still relies on it.
         case .sent(.verb(.release), let attempt, let client, let node)
         where attempt >= 0 && self[attempt: attempt].client == client:
@@ -215,7 +215,6 @@ extension RunState {
         case .asked(let caller, let request):
             requestCount += 1
             let client = callers[caller].client
-            if !request.renews { clients[client].shortestRenewedTTL = 0 }
             callers[caller] = ObservedCaller(
                 client: client, phase: .waiting, request: request, ticket: requestCount, askedAt: now,
                 askedOnClock: time(of: client))

@@ -15,7 +15,7 @@ extension Mutant {
     private static var known: [Mutant] { all + [canary] }
 
     /// The oracles that show that a second holder is possible.
-    static let twoHolders: [Oracle] = [.validity, .quarantine, .veto, .quorumMargin, .overlap]
+    static let twoHolders: [Oracle] = [.validity, .quarantine, .quorumMargin, .overlap]
 
     /// Fails in every run.
     package static var canary: Mutant {

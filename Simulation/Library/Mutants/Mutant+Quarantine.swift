@@ -13,25 +13,6 @@ extension Mutant {
                 "quarantine-too-short", summary: "the quarantine lasts for half of its time", killedBy: twoHolders,
                 workload: { $0.exposeHolder() }),
             patched(
-                "recovering-node-counts",
-                summary: "the grant of a recovering node counts although another node refuses",
-                killedBy: twoHolders, workload: { $0.leaveOneKey() }),
-            patched(
-                "job-spares-failed-nodes", summary: "a job counts a recovering node although another node is down",
-                killedBy: [.quarantine],
-                workload: {
-                    $0.askDuringRecovery(lastNodePausedFor: "10s")
-                    $0.options.jobClients = 2
-                }),
-            patched(
-                "pending-node-has-no-veto",
-                summary: "a request counts a recovering node before the others have answered", killedBy: [.veto],
-                workload: { $0.askDuringRecovery(lastNodePausedFor: "500ms") }),
-            patched(
-                "first-dial-has-no-veto",
-                summary: "a new process counts a recovering node while it still dials another", killedBy: [.veto],
-                workload: { $0.askDuringRecovery(lastNodePausedFor: "500ms") }),
-            patched(
                 "attempt-outlasts-quarantine", summary: "an attempt may take as long as its validity",
                 killedBy: [.quarantine],
                 workload: { $0.delayGrant() }),
@@ -39,10 +20,6 @@ extension Mutant {
                 "first-use-believed", summary: "a new client assumes that a server without a record is new",
                 killedBy: twoHolders,
                 workload: { $0.exposeHolderToNewProcess() }),
-            patched(
-                "any-restart-is-old", summary: "a new client treats a server as new, however recent its restart is",
-                killedBy: [.quarantine],
-                workload: { $0.startJobAfterRestart() }),
             patched(
                 "any-probe-confirms", summary: "a primary counts as confirmed although its replica has left",
                 killedBy: twoHolders,
@@ -81,10 +58,6 @@ extension Mutant {
             patched(
                 "quarantine-ignores-ttl", summary: "a job with a raised TTL has the default quarantine",
                 killedBy: twoHolders, workload: { $0.exposeJobWithRaisedTTL() }),
-            patched(
-                "short-timeout-ends-veto",
-                summary: "a recovery waits for a refusal only as long as a short node timeout",
-                killedBy: [.veto], workload: { $0.askBesideDistantKey() }),
             patched(
                 "write-error-ignored", summary: "the quarantine runs while the node refuses writes",
                 killedBy: twoHolders,

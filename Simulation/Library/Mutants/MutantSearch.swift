@@ -50,10 +50,9 @@ package struct MutantSearch: Sendable {
 
 extension FaultSchedule {
     /// Restarts the last node without its data, before any lock is taken. A script and its faults follow after the
-    /// recovery.
+    /// quarantine.
     fileprivate mutating func beginWithRestart() {
         options.quarantine = SimulationOptions().quarantine
-        options.recovery = SimulationOptions().recovery
         let delay = options.scripted ? 45 * Format.second : 0
         for index in faults.indices { faults[index].at += delay }
         for index in script.indices { script[index].at += delay }

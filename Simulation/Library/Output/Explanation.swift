@@ -8,15 +8,12 @@ package enum Explanation {
         let stores = NodeStore.allCases.filter(options.has).map {
             $0 == .redis ? "redis with persistence \(options.persistence.rawValue)" : $0.rawValue
         }
-        let quarantine =
-            options.jobClients == options.clients
-            ? options.quarantineTimes(of: 0, ttl: options.ttl(of: 0)).job.count : options.quarantine
         let switches = [("clock watch", options.watchesClocks), ("fencing", options.fencedClients > 0)]
             .map { "\($0) \($1 ? "on" : "off")" }
         let lock =
             switch options.lock {
             case .library:
-                "quarantine \(options.toleratesAmnesia ? Format.length(quarantine) : "off"), "
+                "quarantine \(options.toleratesAmnesia ? Format.length(options.usualQuarantine) : "off"), "
                     + switches.joined(separator: ", ")
             case .textbook:
                 "textbook Redlock, quorum \(options.textbook.quorum ?? options.quorum), "

@@ -46,7 +46,7 @@ extension Quarantine.Reason {
     var words: String {
         switch self {
         case .dataLoss: "restart, failover or flush"
-        case .recovering: "it is recovering, and not all nodes granted"
+        case .eviction: "eviction"
         case .clockJumped: "its clock jumped forward"
         }
     }

@@ -46,7 +46,7 @@ extension SimulationOptions {
         settings.nodeTimeout = Nanoseconds(nodeTimeout(of: client))
         settings.connectTimeout = Nanoseconds(connectTimeout)
         settings.quarantines = toleratesAmnesia
-        settings.quarantineTimes = quarantineTimes(of: client)
+        settings.quarantineLength = fixedQuarantine(of: client).map { .fixed(Nanoseconds($0)) } ?? .automatic
         settings.watchesClocks = watchesClocks
         settings.driftPartsPerMillion = drift(of: client)
         settings.retryDelay = Nanoseconds(retryDelay)

@@ -234,9 +234,8 @@ extension SimulationOptions {
         fallbackDelay = Self.milliseconds(random.choose([200, 1_000, 1_000, 5_000]))
         inFlightLimit = random.choose([0, 0, 0, 0, 1, 2])
         watchesClocks = random.chance(perMille: 750)
-        let lengths = [Self.milliseconds(1_000), quarantine, coveringQuarantine]
+        let lengths = [Self.milliseconds(random.choose([1_000, 3_000])), coveringQuarantine, coveringQuarantine]
         quarantine = random.choose(profile == .restarts ? lengths : lengths + [0])
-        recovery = random.chance(perMille: 200) ? max(2 * quarantine, Self.milliseconds(2_000)) : coveringQuarantine
     }
 
     mutating func drawWorkload(_ random: inout Randomness, pace: Int64) {

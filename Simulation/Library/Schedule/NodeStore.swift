@@ -13,9 +13,6 @@ extension SimulationOptions {
     /// What a node says about its replica. Clients count replicas only on Redis.
     func replicas(ofNode node: Int) -> Replicas { store(ofNode: node) == .redis ? replicas : .hidden }
 
-    /// The quarantine of a job with the longest TTL, by default, in nanoseconds.
-    static var longestJobQuarantine: Int64 { milliseconds(66_000) }
-
     /// Whether any node runs this.
     package func has(_ store: NodeStore) -> Bool { (0..<nodes).contains { self.store(ofNode: $0) == store } }
 

@@ -1,8 +1,10 @@
-package import RedlockCore
+import RedlockCore
 
 // The durations related to the quarantine in a run, in nanoseconds.
 
 extension SimulationOptions {
+    /// The value of ``quarantine`` that selects the library's default.
+    package static let automatic: Int64 = -1_000
     /// The maximum time after a primary check for which a node's votes count.
     static let primaryCheckLifetime = milliseconds(2_500)
     /// The time between two dials of a client that suspects no failover.
@@ -13,47 +15,47 @@ extension SimulationOptions {
     /// Whether nodes may restart without their keys at any time.
     package var toleratesAmnesia: Bool { quarantine != 0 }
 
-    /// The shortest quarantine that outlasts every lease, also one that a deposed primary has renewed.
-    var coveringQuarantine: Int64 {
-        (ttl + Self.primaryCheckLifetime) / 1_000_000 * (1_000_000 + driftPartsPerMillion) / 1_000 * 1_000
+    /// The shortest quarantine that outlasts every lease with the run's TTL.
+    var coveringQuarantine: Int64 { quarantine(covering: ttl) }
+
+    /// The shortest quarantine that outlasts a lease of this length, even if a deposed primary has renewed it.
+    func quarantine(covering length: Int64) -> Int64 {
+        (length + Self.primaryCheckLifetime) / 1_000_000 * (1_000_000 + driftPartsPerMillion) / 1_000 * 1_000
             + Self.milliseconds(3)
     }
 
     package func runsJobs(_ client: Int) -> Bool { client < jobClients }
 
-    package func quarantineTimes(of client: Int) -> QuarantineTimes {
-        let own = toleratesAmnesia ? settings(of: client)?.quarantine : QuarantineTimes.standard.shortest.count
-        let short = own ?? quarantine
-        let recovery = toleratesAmnesia ? max(short, recovery) : recovery
-        var times = QuarantineTimes(short: Nanoseconds(short), long: Nanoseconds(recovery))
-        times.job = Nanoseconds(own ?? recovery)
-        times.isFixed = own != nil
-        return times
+    /// The quarantine that the client's user has set; nil if it is automatic or off.
+    package func fixedQuarantine(of client: Int) -> Int64? {
+        toleratesAmnesia ? settings(of: client)?.quarantine ?? (quarantine > 0 ? quarantine : nil) : nil
     }
 
-    /// The times of a client whose leases have this TTL, and are renewed. The formula is the simulator's own, because
-    /// the library's is under test.
-    func quarantineTimes(of client: Int, ttl: Int64) -> QuarantineTimes {
-        var times = quarantineTimes(of: client)
-        guard runsJobs(client) else { return times }
-        let length = Nanoseconds(Self.jobQuarantine(ttl: ttl))
-        times.recovery = max(times.recovery, length)
-        if !times.isFixed { times.job = max(times.job, length) }
-        return times
+    // The following formulas are the simulator's own, because the library's are under test.
+
+    /// For how long a node that has lost data grants the client no lock with this TTL.
+    func quarantine(of client: Int, ttl: Int64) -> Int64 {
+        toleratesAmnesia ? fixedQuarantine(of: client) ?? Self.automaticQuarantine(ttl: ttl) : 0
     }
 
-    /// For how long a raised TTL makes a job wait; zero for any other TTL.
-    static func jobQuarantine(ttl: Int64) -> Int64 {
-        ttl > 30 * Format.second ? min(Nanoseconds(ttl).secondsRoundedUp + 6, 66) * Format.second : 0
+    static func automaticQuarantine(ttl: Int64) -> Int64 {
+        let covered = min(max(ttl, 30 * Format.second), 60 * Format.second)
+        return (Nanoseconds(covered + covered / 100).secondsRoundedUp + 5) * Format.second
     }
 
-    /// The recovery of a job with the run's TTL, or of a request if the run has no jobs.
-    var longestRecovery: Int64 { max(recovery, jobClients > 0 ? Self.jobQuarantine(ttl: ttl) : 0) }
+    /// For how long after a grant or a renewal the client may rely on a lease that it acquired with this TTL.
+    func reliance(of client: Int, ttl: Int64) -> Int64 {
+        let length = quarantine(of: client, ttl: ttl)
+        guard length >= Self.automaticQuarantine(ttl: ttl) else { return Clock.never }
+        return (length - 5 * Format.second) / 101 * 100
+    }
 
-    /// The longest that a quarantine or a recovery may last, with a margin for any drift that a client allows for.
+    /// The quarantine of a client that has the run's own settings.
+    var usualQuarantine: Int64 { quarantine(of: clientSettings.count, ttl: ttl) }
+
+    /// The longest that a quarantine may last, with a margin for any drift that a client allows for.
     var longestQuarantine: Int64 {
         guard toleratesAmnesia else { return 0 }
-        return clientSettings.reduce(max(quarantine, longestRecovery)) { max($0, $1.quarantine ?? 0) } / 5_000
-            * 6_000
+        return clientSettings.reduce(usualQuarantine) { max($0, $1.quarantine ?? 0) } / 5_000 * 6_000
     }
 }

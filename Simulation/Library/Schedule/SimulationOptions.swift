@@ -81,11 +81,9 @@ package struct SimulationOptions: Hashable, Sendable {
     /// How long before the end of a lease its loss is reported; negative for the library's default.
     package var lossMargin: Int64 = -1_000
 
-    /// The quarantine of requests; zero for none.
-    package var quarantine = QuarantineTimes.standard.request.count
-    /// The recovery time, which is also the quarantine of jobs.
-    package var recovery = QuarantineTimes.standard.recovery.count
-    /// How many clients, starting with the first, run jobs.
+    /// A fixed length, zero for none, or ``automatic``.
+    package var quarantine = automatic
+    /// How many clients, starting with the first, run jobs, and so wait until a quarantine ends.
     package var jobClients = 0
     package var replicas = Replicas.following
     /// Whether the nodes refuse every subscription, as they do for a user without access to channels.
@@ -157,20 +155,20 @@ package struct SimulationOptions: Hashable, Sendable {
     package var hasDefaultSettings: Bool {
         let settings: [KeyPath<Self, Int64>] = [
             \.ttl, \.nodeTimeout, \.connectTimeout, \.retryDelay, \.retryJitter, \.fallbackDelay,
-            \.driftPartsPerMillion, \.lossMargin, \.quarantine, \.recovery,
+            \.driftPartsPerMillion, \.lossMargin, \.quarantine,
         ]
         return settings.allSatisfy { self[keyPath: $0] == Self()[keyPath: $0] } && watchesClocks && inFlightLimit == 0
             && clientSettings.isEmpty
     }
 
-    /// Sets a short TTL, with timeouts and a recovery to match, for runs that must be quick on real servers too.
+    /// Sets a short TTL, with timeouts and a quarantine to match, for runs that must be quick on real servers too.
     package mutating func shortenTimes(ttl: Int64 = milliseconds(2_000)) {
         self.ttl = ttl
         nodeTimeout = Self.milliseconds(50)
         connectTimeout = Self.milliseconds(1_000)
         retryDelay = Self.milliseconds(50)
         retryJitter = Self.milliseconds(50)
-        recovery = coveringQuarantine
+        if toleratesAmnesia { quarantine = coveringQuarantine }
     }
 
     /// Whether it is a script with the times of ``shortenTimes(ttl:)``, which a real machine must stretch.
@@ -198,9 +196,9 @@ package struct SimulationOptions: Hashable, Sendable {
     var patience: Int64 { policy.lateReplyTimeout.count }
 
     /// How long a wanted resource may stay free after the end of all faults. A node that came back, or whose clock
-    /// jumped, may be quarantined for the recovery time, from the probe that shows it.
+    /// jumped, may be quarantined from the probe that shows it.
     package var livenessBound: Int64 {
-        2 * ttl + max(longestQuarantine, recovery, ttl) + Self.milliseconds(1_000) + reconnectBound + 3 * fallbackDelay
+        2 * ttl + max(longestQuarantine, ttl) + Self.milliseconds(1_000) + reconnectBound + 3 * fallbackDelay
             + 20
             * (retryDelay + retryJitter + nodeTimeout) + Self.milliseconds(2_000)
             // After a restart, an etcd keeps the keys for a whole TTL more.

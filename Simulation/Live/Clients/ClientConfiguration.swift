@@ -6,8 +6,8 @@ extension Redlock.Configuration {
     /// Creates the configuration for one client of a live run.
     init(_ schedule: FaultSchedule, client: Int) {
         let options = schedule.options
-        let times = options.quarantineTimes(of: client)
-        self.init(quarantine: options.toleratesAmnesia ? .automatic : .off)
+        let fixed = options.fixedQuarantine(of: client).map { Quarantine.fixed(.nanoseconds($0)) }
+        self.init(quarantine: fixed ?? (options.toleratesAmnesia ? .automatic : .off))
         nodeTimeout = .nanoseconds(options.nodeTimeout(of: client))
         connectTimeout = .nanoseconds(options.connectTimeout)
         retryDelay = .nanoseconds(options.retryDelay)
@@ -17,9 +17,6 @@ extension Redlock.Configuration {
         lossMargin = options.lossMargin < 0 ? nil : .nanoseconds(options.lossMargin)
         fencing = client < options.fencedClients
         watchesClocks = options.watchesClocks
-        workload = options.runsJobs(client) ? .job : .request
-        automaticQuarantine = times
-        automaticQuarantine.request = times.length(after: .lostData, for: workload)
 
         // All steps of a client have the same limits; see `FaultSchedule.obstacle`.
         guard

@@ -134,8 +134,7 @@ extension SimulationOptions {
             clientSettings[index].quarantine = clientSettings[index].quarantine.map { $0 * factor }
         }
         if lossMargin > 0 { lossMargin *= factor }
-        quarantine *= factor
-        recovery *= factor
+        if quarantine > 0 { quarantine *= factor }
         delay *= delays
         jitter *= delays
         hold *= factor

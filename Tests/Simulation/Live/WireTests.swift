@@ -134,7 +134,7 @@ struct WireTests {
         ).schedule()
         let clients = [0, 1].map { Redlock.Configuration(schedule, client: $0) }
         #expect(clients.map(\.fencing) == [true, false] && clients.map(\.driftFactor) == [0.02, 0.01])
-        #expect(clients.map(\.automaticQuarantine.request) == [.seconds(7), .seconds(3)])
+        #expect(clients.map(\.quarantine) == [.fixed(.seconds(7)), .automatic])
         #expect(clients.allSatisfy { $0.nodeTimeout == .milliseconds(70) && $0.lossMargin == .milliseconds(20) })
     }
 

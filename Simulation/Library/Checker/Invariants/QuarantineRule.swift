@@ -1,7 +1,6 @@
 import RedlockCore
 
-/// Checks the rules for a node that may have lost locks. During the node's quarantine, its grants must not count.
-/// During its recovery, a grant counts only if no other node has a ``Veto``, and for a job only if all nodes grant. An
+/// Checks the rules for a node that may have lost locks. During the node's quarantine, its grants must not count. An
 /// attempt must not take longer than the quarantine, or count the vote of a primary that was replaced a whole
 /// quarantine ago.
 ///
@@ -13,7 +12,7 @@ struct QuarantineRule: Monitor {
         else { return }
         let client = run.clients[lease.client]
         let length = lease.grantedOnClock - run[attempt: attempt].began
-        if length >= client.quarantineTimes.shortest {
+        if length >= client.shortestQuarantine {
             findings.violate(
                 .quarantine,
                 message:
@@ -24,7 +23,7 @@ struct QuarantineRule: Monitor {
         let replaced = client.nodes.filter { node in
             run.promises[attempt, on: node].isByDeposed
                 && run.visibleDeposal(of: node, for: lease.client).map {
-                    $0 + client.quarantineTimes.shortest <= lease.grantedOnClock
+                    $0 + client.shortestQuarantine <= lease.grantedOnClock
                 } == true
         }
         let granting = client.nodes.filter { run.promises[attempt, on: $0].standing != nil }
@@ -34,17 +33,11 @@ struct QuarantineRule: Monitor {
                 message: "\(lease.holder) counted the grant of an old primary after the quarantine of its successor")
         }
 
-        func voters(_ standing: Standing) -> NodeSet {
-            client.nodes.filter { run.promises[attempt, on: $0].standing == standing }
-        }
-        let trusted = voters(.trusted)
-        let doubtful = voters(.recovering).union(voters(.quarantined))
-        guard !doubtful.isEmpty else { return }
-        let counted = trusted.union(voters(.recovering))
-        let isEnough = run.options.runsJobs(lease.client) ? counted == client.nodes : client.isQuorum(counted)
+        let trusted = client.nodes.filter { run.promises[attempt, on: $0].standing == .trusted }
+        guard trusted != granting else { return }
         findings.expect(
-            client.isQuorum(trusted) || isEnough, .quarantine,
-            else: "\(lease.holder) was granted \(lease.lock) by \(trusted.count) trusted, \(voters(.recovering).count) "
-                + "recovering and \(voters(.quarantined).count) quarantined nodes of \(client.nodes.count)")
+            client.isQuorum(trusted), .quarantine,
+            else: "\(lease.holder) was granted \(lease.lock) by \(trusted.count) trusted and "
+                + "\(granting.count - trusted.count) quarantined nodes of \(client.nodes.count)")
     }
 }

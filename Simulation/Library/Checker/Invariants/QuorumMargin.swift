@@ -32,8 +32,6 @@ struct QuorumMargin: Monitor {
     private mutating func observeLive(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         guard case .after(.probed(let node, let since)) = event else { return }
         for lease in run.leases.open where lease.attempt >= 0 && lease.grantedAt <= since {
-            // Count only fully trusted nodes as free. The history does not show when clients noticed a data loss, so a
-            // node that seems to be recovering may still be quarantined.
             let isFree =
                 !run.hasKey(of: lease.attempt, on: node, at: run.now)
                 && run.standing(of: node, for: lease.client, at: run.now) == .trusted
