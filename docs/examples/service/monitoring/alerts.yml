@@ -57,8 +57,9 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "Renewals have been failing for minutes"}
       - alert: RedlockVotesFail
+        # One quarantine, of up to 66 s, does not fire this. A server that keeps evicting does.
         expr: >
-          sum by (node, vote) (increase(redlock_votes_total{vote=~"unreachable|timedOut|errorReply|quarantined"}[5m])) > 0
+          sum by (node, vote) (increase(redlock_votes_total{vote=~"unreachable|timedOut|errorReply|quarantined"}[2m])) > 0
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "Votes of {{ $labels.node }} are {{ $labels.vote }}"}
