@@ -115,7 +115,7 @@ let simulation: [Target] = [
     .executableTarget(
         name: "RedlockSimulator", dependencies: ["RedlockCommandSupport", "RedlockLive"], path: "Simulation/Command"),
     .executableTarget(
-        name: "RedlockDemo", dependencies: ["Redlock", "RedlockCommandSupport", "RedlockServers"],
+        name: "RedlockDemo", dependencies: ["Redlock", "RedlockAdmin", "RedlockCommandSupport", "RedlockServers"],
         path: "Simulation/Demo"),
 ]
 

@@ -12,6 +12,8 @@ enum CostCommand {
         notes: """
             A story is worse with the protections if requests pause for over 5 s longer, a
             safe leader is stopped, or two clients hold the lock. At most 1 % may be worse.
+            If the faults touch every quorum, the pause may last until one quarantine after
+            the last fault.
 
             Another N/4 stories slow the nodes down, and are compared with a textbook
             client that waits 5 s. At most 2 % may stop a leader, have two holders, or miss

@@ -11,7 +11,7 @@ struct Contender: Sendable {
     init(_ name: String, cluster: LocalCluster, transcript: Transcript) throws {
         self.name = name
         self.transcript = transcript
-        var configuration = Redlock.Configuration()
+        var configuration = Redlock.Configuration(quarantine: .fixed(Demo.quarantine))
         configuration.observe { transcript.show($0, of: name) }
         redlock = try Redlock(nodes: cluster.urls, configuration: configuration)
     }

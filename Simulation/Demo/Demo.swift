@@ -1,4 +1,5 @@
 import Redlock
+import RedlockAdmin
 import RedlockCommandSupport
 import RedlockPlatform
 import RedlockServers
@@ -8,6 +9,8 @@ import RedlockServers
 struct Demo {
     static let resource: Resource = "demo:invoice-42"
     static let ttl = Duration.seconds(3)
+    /// Outlasts the TTL, which is enough on servers without failovers. The default of 36 s would be dull to watch.
+    static let quarantine = Duration.seconds(4)
 
     private static let help = """
         usage: redlock-demo
@@ -53,8 +56,8 @@ struct Demo {
     private static func play(
         _ cluster: LocalCluster, transcript: Transcript, _ anna: Contender, _ bert: Contender
     ) async throws {
-        transcript.announce(
-            "New servers look like servers that have lost their locks, so Anna waits out a short quarantine.")
+        transcript.announce("The new servers are initialized, as by `redlock init`, so Anna gets the lock at once.")
+        try await anna.redlock.initializeNodes()
         let annasWork = Task { await anna.work(for: .seconds(60), waitingUpTo: .seconds(20)) }
         await transcript.waitForHolder()
         transcript.announce("Anna works. Bert requests the lock too, and has to wait.")

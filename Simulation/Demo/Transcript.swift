@@ -23,7 +23,7 @@ final class Transcript: Sendable {
         print(
             """
             A lock over \(nodes) independent redis-servers: held when \(nodes / 2 + 1) of \(nodes) grant it.
-            Resource '\(resource)', ttl \(Self.text(ttl)), renewed every second.
+            Resource '\(resource)', ttl \(Self.text(ttl)), renewed every second. Quarantine \(Self.text(Demo.quarantine)); the default is 36 s.
             Nodes 1 to \(nodes): \(cluster.nodes.map { "127.0.0.1:\($0.port)" }.joined(separator: ", "))
 
             Each node's vote, 1 to \(nodes):  + granted   - refused   q in quarantine   x unreachable   . pending

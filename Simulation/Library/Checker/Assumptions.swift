@@ -25,7 +25,8 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case bootClocks = "client-clock-runs"
     // The assumption behind the guarantee "A holder learns of a loss in advance".
     case promptWrites = "no-pause-before-write"
-    // The assumption behind the guarantee for "Restarts and failovers".
+    // Assumptions behind the guarantee for "Restarts and failovers". The default quarantine needs only the first.
+    case sameTTL = "same-ttl"
     case reclaim = "reclaim-in-time"
     // The assumption behind the guarantee "A job runs once".
     case jobRecords = "job-records-kept"
@@ -39,7 +40,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         case .clockSteps:
             "A node's clock jumped forward, so keys expired early. Only a fencing token makes this harmless."
         case .memory:
-            "A node lost a key before it expired, in a restart or a failover without the quarantine, or by an eviction."
+            "A node lost a key before it expired, while the quarantine was off or in a way that clients cannot see."
         case .visibleDataLoss:
             "A node lost its data, and clients could not tell when: its clock jumped, or it hides its identity."
         case .onePrimary: "An old primary kept granting locks after a failover."
@@ -48,9 +49,12 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         case .oneNodeList: "Clients used different servers for the same lock."
         case .bootClocks: "The holder's clock stood still while its virtual machine was stopped."
         case .promptWrites: "The holder was paused between its check and its write. Only a fencing token prevents this."
+        case .sameTTL:
+            "Nodes lost the holder's key, and a client with a shorter TTL had a shorter quarantine. Above 30 s, give all "
+                + "clients of a lock the same TTL."
         case .reclaim:
-            "Nodes lost the holder's key, and the holder did not restore it within the quarantine. A quarantine of the "
-                + "TTL plus 1 % and 5 s prevents a second holder."
+            "Nodes lost the holder's key, and the holder did not restore it within a quarantine that was set too short "
+                + "for its TTL. The automatic quarantine prevents a second holder."
         case .jobRecords: "Nodes lost the record of a job, or a minimum hold. The quarantine protects neither."
         case .fencingCounters: "Nodes lost their fencing counters, and a client's wall clock was behind the last token."
         }
@@ -117,7 +121,8 @@ extension RunState {
         let moment = min(competitor.grantedAt, holder.end - 1)
         let isExposed = client.margin(without: freeNodes(despite: holder, for: competitor.client, at: moment)) <= 0
         let keys = client.nodes.map { missingKey(of: holder, on: $0, for: competitor.client, at: moment) }
-        return Excuse(keys.compactMap(breach).filter { isExposed || $0.assumption != .reclaim }, for: holder)
+        return Excuse(
+            keys.compactMap(breach).filter { isExposed || ![.reclaim, .sameTTL].contains($0.assumption) }, for: holder)
     }
 
     /// Returns the excuse for a valid lease whose key is missing on the `free` nodes, so that the competitor could
@@ -167,7 +172,11 @@ extension RunState {
         if staysWithOldPrimary(key) {
             return (.listedReplica, key.node, "\(loss), and the holder was still on the old primary")
         }
-        return failedReclaim(of: key).map { (.reclaim, key.node, "\(loss), \($0)") }
+        guard let obstacle = failedReclaim(of: key) else { return nil }
+        if let assumption = shortfall(ofQuarantineFor: key) { return (assumption, key.node, "\(loss), \(obstacle)") }
+        // The quarantine outlasts the lease only if the clocks that measure the two agree.
+        if clients[key.holder].stoppedUntil >= since { return (.bootClocks, key.node, "\(loss), \(obstacle)") }
+        return ratesDifferedAt >= since ? (.clockRates, key.node, "\(loss), \(obstacle)") : nil
     }
 
     /// Whether the key was lost in a failover, and the holder missed the deadline to reclaim it because the holder was
@@ -226,17 +235,18 @@ extension RunState {
         }
     }
 
-    /// Whether the client is certain to receive a vote from the node. After a fault, this is false until the client has
-    /// had time to reconnect.
-    func answers(_ node: Int, to client: Int, at moment: Int64) -> Bool {
-        isQuiet(client, node: node, since: moment - options.reconnectBound)
-            && self[client: client, node: node].quarantinedUntil < clients[client].time(at: moment)
-            && standing(of: node, for: client, at: moment) != .quarantined && !mayHaveJumped(node, for: client)
+    /// Returns the assumption on which a lost key depends because its promise outlasts the competitor's quarantine. Nil
+    /// if the settings of the two clients leave no such gap.
+    private func shortfall(ofQuarantineFor key: MissingKey) -> Assumption? {
+        guard key.quarantine < options.quarantine(covering: key.promise.length) else { return nil }
+        let isFixed = [key.holder, key.competitor].contains { options.fixedQuarantine(of: $0) != nil }
+        if isFixed { return .reclaim }
+        return key.quarantine < SimulationOptions.automaticQuarantine(ttl: key.promise.length) ? .sameTTL : nil
     }
 
     /// Describes why the holder could not restore a lost key before the competitor's quarantine ended. Returns nil if
-    /// the holder could have restored the key, if the node is still quarantined, or if the key was not lost in a
-    /// restart, a failover or a flush.
+    /// the holder could have restored the key, if the node is still quarantined, or if clients could not see the
+    /// loss.
     private func failedReclaim(of key: MissingKey) -> String? {
         guard key.promise.loss?.cause == .restart, key.standing != .quarantined, let loss = key.dataLoss else {
             return nil
@@ -298,7 +308,7 @@ extension Fault {
 }
 
 extension Fault.Kind {
-    fileprivate var takesData: Bool {
+    var takesData: Bool {
         stopsNode
             || [.flush, .delete, .evict, .promote, .demote, .switchover, .restore].contains(
                 self)

@@ -103,7 +103,6 @@ package struct Marks: Hashable, Sendable {
             // Do not expect this mark in the `tolerated` profile. Its nodes keep their keys, so a quorum cannot lose a
             // valid key.
             case .lossByTaken: profile != .tolerated
-            case .evicted: profile.forgets
             default: true
             }
         }

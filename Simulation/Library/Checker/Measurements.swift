@@ -20,6 +20,8 @@ package struct Measurements: Sendable {
     package var declinedRequests = 0
     /// The number of requests that were still waiting when the run ended, and were not overdue.
     var pendingRequests = 0
+    /// The number of requests that were overdue when they were granted.
+    var overdueGrants = 0
     /// For each grant, the time from the arrival of the request to the grant.
     package var latencies: [Int64] = []
     /// The period in which each lease was valid.

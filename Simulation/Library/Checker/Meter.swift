@@ -41,6 +41,7 @@ extension Measurements {
         case .granted(let caller, _, _, _, _, _):
             outage.recordGrant()
             latencies.append(run.now - run.callers[caller].arrivedAt)
+            if run.isOverdue(run.callers[caller]) { overdueGrants += 1 }
         case .refused(let caller, _, _, let isFailure):
             if isFailure { failedRequests += 1 } else { declinedRequests += 1 }
             // A refusal is part of an outage unless a running client holds the lock. This includes refusals caused by
@@ -68,13 +69,10 @@ extension Measurements {
         outage.recordFailure()
     }
 
-    /// A request is overdue once its wait and the time for slow replies have passed. A wait without a limit never
-    /// passes, so such a request is overdue if the run ends in an outage.
+    /// A wait without a limit never passes, so such a request is overdue if the run ends in an outage.
     fileprivate mutating func countPendingRequests(in run: RunState) {
-        let wait = run.options.load?.wait ?? 0
-        guard wait < Load.forever || !outage.isInProgress else { return }
-        let limit = wait + run.options.patience
-        pendingRequests = run.callers.count { $0.phase == .waiting && run.now - $0.arrivedAt <= limit }
+        guard run.options.load?.wait != Load.forever || !outage.isInProgress else { return }
+        pendingRequests = run.callers.count { $0.phase == .waiting && !run.isOverdue($0) }
     }
 
     fileprivate mutating func updateOutage(in run: RunState) {
@@ -84,6 +82,11 @@ extension Measurements {
 }
 
 extension RunState {
+    /// A request is overdue once its wait and the time for slow replies have passed.
+    fileprivate func isOverdue(_ caller: ObservedCaller) -> Bool {
+        options.load.map { now - caller.arrivedAt > $0.wait + options.patience } ?? false
+    }
+
     fileprivate func hasRunningHolder(_ resource: Int) -> Bool {
         leases.open(on: resource).contains { clients[$0.client].pauses == 0 }
     }

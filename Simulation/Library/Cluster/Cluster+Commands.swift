@@ -34,10 +34,12 @@ extension Cluster {
         if let kind = answer.errorKind, !effect.isWrite {
             timeline.mark(kind == .unknownScript ? .unknownScript : .errorReply)
         }
+        // A key that was set is in the history, even if the client discards the grant.
+        let checked = checked(answer, to: command, over: network.connections[index])
         record(
-            command, answer: answer, effect: effect, attempt: attempt, over: index, network: &network,
-            timeline: &timeline)
-        return answer
+            command, answer: effect.isWrite ? answer : checked, effect: effect, attempt: attempt, over: index,
+            network: &network, timeline: &timeline)
+        return checked
     }
 
     /// On a node with a lying queue, sometimes forgets the queues, or gives the command a wrong time of arrival.

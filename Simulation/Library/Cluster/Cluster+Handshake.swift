@@ -24,6 +24,7 @@ extension Cluster {
         switch defect {
         case .noRunID:
             serverInfo = ServerInfo(isReplica: serverInfo.isReplica, clock: serverInfo.clock, marker: serverInfo.marker)
+            serverInfo.evictions = nodes[node].visibleEvictions
         case .unknownRole: serverInfo.isReplica = false
         case .changingRunID:
             serverInfo.name? += "~\(nodes[node].wrongHandshakes)"
@@ -48,6 +49,8 @@ extension SimulatedNode {
                 clock: clock, marker: stored.marker)
             : ServerInfo(name: name, incarnation: "\(node)/\(failovers)", clock: clock, marker: stored.marker)
         serverInfo.isReplica = stored.isReplica
+        serverInfo.evictions = visibleEvictions
+        serverInfo.evictionPolicy = evictionPolicy?.rawValue
         if store == .redis, !wasPromoted, let primarySince {
             serverInfo.uptime = clock - Nanoseconds(primarySince)
         }

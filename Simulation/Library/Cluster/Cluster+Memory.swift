@@ -1,3 +1,4 @@
+import RedlockCore
 internal import RedlockNodeModel
 
 // Simulates a node that has reached `maxmemory`: the node evicts keys or rejects writes.
@@ -26,9 +27,30 @@ extension Cluster {
                 return
             }
             timeline.mark(.evicted)
-            loseKeys(node, timeline: &timeline) { $0.evict(victim, at: $1) }
+            nodes[node].evictions += 1
+            let isCounted = nodes[node].store == .redis
+            if isCounted { timeline.record(.evicted(node: node)) }
+            loseKeys(node, isSeen: isCounted, timeline: &timeline) { $0.evict(victim, at: $1) }
             // A node without any spare memory evicts everything that the policy allows.
         } while perMille == 1_000
+    }
+
+    /// Whether the library's Redis transport finds, after a lock command, that the count of evictions differs from that
+    /// of the connection's last probe.
+    func showsEviction(to connection: Connection) -> Bool {
+        let node = connection.node
+        return options.toleratesAmnesia && nodes[node].evictionPolicy != nil && connection.evictions != nil
+            && connection.evictions != nodes[node].visibleEvictions
+    }
+
+    /// What that transport makes of an answer: an error, if an eviction could explain the answer.
+    func checked(_ answer: Answer, to command: Command, over connection: Connection) -> Answer {
+        guard showsEviction(to: connection) else { return answer }
+        return switch (command.verb, answer) {
+        case (.acquire, .granted), (.acquire, .tooLow), (.extend, .missing), (.extend, .refused):
+            .failed(.other, "the server is evicting keys")
+        default: answer
+        }
     }
 
     private mutating func victim(on node: Int, policy: Fault.EvictionPolicy) -> SimulatedNode.Victim? {
@@ -47,6 +69,9 @@ extension SimulatedNode {
         case counter(Int)
         case lowWaterMark
     }
+
+    /// The count that clients can read.
+    var visibleEvictions: Int64? { store == .redis && silences == 0 ? evictions : nil }
 
     func evictable(_ policy: Fault.EvictionPolicy) -> [Victim] {
         guard policy != .noEviction else { return [] }

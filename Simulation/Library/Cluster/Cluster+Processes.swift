@@ -41,6 +41,7 @@ extension Cluster {
         nodes[node].busyUntil = timeline.now
         nodes[node].beganAt = timeline.now
         nodes[node].wasPromoted = false
+        nodes[node].evictions = 0
         nodes[node].primarySince = kind == .failover ? nil : nodes[node].clock.reading(at: timeline.now)
         // Clients cannot tell whether Redis has kept everything.
         if nodes[node].store == .redis { timeline.record(.dataLost(node: node, .restart)) }
@@ -73,6 +74,7 @@ extension Cluster {
         nodes[node].beganAt = timeline.now
         nodes[node].failovers += 1
         nodes[node].wasPromoted = false
+        nodes[node].evictions = 0
         nodes[node].primarySince = nil
         if nodes[node].stored.isReplica { timeline.record(.nodeIsReplica(node, false)) }
         nodes[node].stored.isReplica = false
@@ -156,8 +158,7 @@ extension Cluster {
         timeline.trace(.node, node: node, "persistence set to \(persistence.rawValue)")
     }
 
-    /// Changes a node's memory from outside. `isSeen`: the node has a new process, so clients can see that its memory
-    /// may have changed.
+    /// Changes a node's memory from outside. `isSeen`: clients can see that the node's memory may have changed.
     mutating func loseKeys(
         _ node: Int, isSeen: Bool = false, timeline: inout Timeline, _ change: (inout SimulatedNode, Int64) -> Void
     ) {

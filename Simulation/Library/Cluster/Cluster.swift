@@ -46,9 +46,11 @@ struct Cluster: Sendable {
             node.stored.hasQueues = node.store == .redis
             node.syncPhase = schedule.syncPhase(ofNode: index)
             node.memoryRandom = Randomness(seed: schedule.seed, purpose: .node, index: index)
+            node.evictionPolicy = schedule.faults.filter { $0.kind == .evict && $0.nodes.contains(index) }
+                .map(\.evictionPolicy).first { $0 != .noEviction }
             // As after `redlock init`, so that a run does not begin with a quarantine.
-            let incarnation = node.serverInfo(as: index, at: 0).incarnation
-            node.stored.marker = DataLossMarker(incarnation: incarnation, id: 1, cause: .declaredEmpty).description
+            let serverInfo = node.serverInfo(as: index, at: 0)
+            node.stored.marker = DataLossMarker(for: serverInfo, random: 1, cause: .declaredEmpty).description
             nodes.append(node)
         }
     }
@@ -131,7 +133,7 @@ extension Cluster {
             // An abandoned dial costs the same, because the node reads the client's close only after the handshake.
             nodes[node].busyUntil = timeline.now + nodes[node].acceptTime
             network.connections[index].incarnation = nodes[node].incarnation
-            network.connections[index].marker = nodes[node].stored.marker
+            rememberProbe(of: node, on: &network.connections[index])
             // One more round trip, because the library's handshake follows that of TCP.
             let roundTrip = 2 * network.links[network.link(of: index)].delay
             let handshake = handshake(of: node, at: timeline.now)
@@ -146,13 +148,15 @@ extension Cluster {
                 ? probe(node, at: timeline.now)
                 : execute(command, attempt: attempt, over: index, network: &network, timeline: &timeline)
             if case .identity(let handshake) = reply {
-                network.connections[index].marker = nodes[node].stored.marker
+                rememberProbe(of: node, on: &network.connections[index])
                 record(handshake, over: network.connections[index], isDial: false, timeline: &timeline)
             }
             // The library's Redis transport reads the data-loss marker after such a command, and closes the connection
-            // if the marker has changed.
+            // if only the marker has changed.
             let checksMarker = options.toleratesAmnesia && nodes[node].store == .redis && command.verb != nil
-            if checksMarker, network.connections[index].marker != nodes[node].stored.marker {
+            if checksMarker, network.connections[index].marker != nodes[node].stored.marker,
+                !showsEviction(to: network.connections[index])
+            {
                 return network.closeByNode(index, reason: Connection.reset, timeline: &timeline)
             }
             if !network.connections[index].isClosedByClient {
@@ -166,6 +170,11 @@ extension Cluster {
         case .close:
             network.free(index)
         }
+    }
+
+    private func rememberProbe(of node: Int, on connection: inout Connection) {
+        connection.marker = nodes[node].stored.marker
+        connection.evictions = nodes[node].visibleEvictions
     }
 
     /// A client takes note of a loss of data only on a connection for commands.

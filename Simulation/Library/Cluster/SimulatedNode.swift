@@ -54,6 +54,9 @@ package struct SimulatedNode: Sendable {
     var stops = 0
     /// The memory faults in force, of which the last one applies.
     var shortages: [(policy: Fault.EvictionPolicy, perMille: Int64)] = []
+    /// The policy of a server that evicts keys at some time in the run, and its count of them since it started.
+    var evictionPolicy: Fault.EvictionPolicy?
+    var evictions: Int64 = 0
     var memoryRandom = Randomness(seed: 0, purpose: .node)
     /// The defects of its answers to INFO, of which the last one applies; and the number of wrong answers so far.
     var handshakeDefects: [Fault.HandshakeDefect] = []

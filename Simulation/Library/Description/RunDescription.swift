@@ -166,7 +166,9 @@ extension RunDescription {
         let options = try configuration()
         let work = try value("work", default: hasLoad ? "1m" : "0s").timeRange(or: ["forever": 0]).upperBound
         let requests = try 5 * value("rate", default: "1/s").interval()
-        let aftermath = max(options.ttl + max(options.usualQuarantine, SimulationOptions.automaticQuarantine(ttl: 0)), work) + 4 * Format.second
+        let aftermath =
+            max(options.ttl + max(options.usualQuarantine, SimulationOptions.automaticQuarantine(ttl: 0)), work) + 4
+            * Format.second
         let times = try faults.map { try $0.timeNeeded() } + steps.map { try $0.time() }
         let needed = max(times.reduce(0, max) + aftermath, requests)
         return min(needed, SettingValue.longestTime)

@@ -75,7 +75,10 @@ package struct Curve: Sendable {
 
 extension Curve {
     package static let all = [
-        Curve(name: "Restart", unit: "s", sizes: outages) { [requests(during: "restart node 1", seconds: $0)] },
+        // With the automatic quarantine, requests fail after a restart of any length.
+        Curve(name: "Restart (quarantine 3 s)", unit: "s", sizes: outages) {
+            ["quarantine 3s\n" + requests(during: "restart node 1", seconds: $0)]
+        },
         Curve(name: "Stall", unit: "s", sizes: outages) { [requests(during: "pause node 1", seconds: $0)] },
         Curve(
             name: "Latency", quantity: "mean round-trip time", unit: "s",

@@ -9,6 +9,7 @@ package struct FaultStory: Sendable {
         package let protected: Measurements
         package let unprotected: Measurements
         let isLeader: Bool
+        let allowedPause: Int64
 
         /// How the protections have made the run worse; nil if they have not.
         package var cost: String? {
@@ -18,12 +19,11 @@ package struct FaultStory: Sendable {
                 return wasSafe && protected.lostLocks > 0 ? "leader stopped" : nil
             }
             let extraPause = protected.longestWithoutGrant - unprotected.longestWithoutGrant
-            return extraPause > FaultStory.allowedPause ? "pause \(Format.measured(extraPause)) longer" : nil
+            return extraPause > allowedPause ? "pause \(Format.measured(extraPause)) longer" : nil
         }
     }
 
-    /// One quarantine of 3 s, and the time to notice the loss.
-    private static let allowedPause = 5 * Format.second
+    private static let secondsBetweenFaults: Int64 = 12
 
     private static let faults = [
         "restart node N for 1s", "restart node N for 5s", "restart node N for 2s without data", "kill node N for 2s",
@@ -34,6 +34,8 @@ package struct FaultStory: Sendable {
     ]
 
     private var lines: [RunDescription.Line]
+    /// For how much longer requests may pause with the protections. These 5 s are for noticing a fault.
+    private var allowedPause = 5 * Format.second
 
     package init(_ lines: [RunDescription.Line]) { self.lines = lines }
 
@@ -41,11 +43,21 @@ package struct FaultStory: Sendable {
         var random = Randomness(seed: seed, purpose: .faults)
         let nodes: Int64 = random.choose([1, 3, 5])
         lines = [("nodes", "\(nodes)"), ("seed", "\(seed)"), ("duration", "90s")]
-        if nodes > 1, random.chance(perMille: 400) { lines.append(("at", "5s partition node \(nodes)")) }
-        for index in 0..<random.within(1...3) {
-            let fault = random.choose(Self.faults).replacing("N", with: "\(random.within(1...nodes))")
-            lines.append(("at", "\(10 + 12 * index)s \(fault)"))
+        var touched: Set<Int64> = []
+        if nodes > 1, random.chance(perMille: 400) {
+            lines.append(("at", "5s partition node \(nodes)"))
+            touched.insert(nodes)
         }
+        let count = random.within(1...3)
+        for index in 0..<count {
+            let fault = random.choose(Self.faults)
+            let node = random.within(1...nodes)
+            lines.append(("at", "\(10 + Self.secondsBetweenFaults * index)s \(fault.replacing("N", with: "\(node)"))"))
+            if fault.contains("N") { touched.insert(node) }
+        }
+        // Without a quorum of untouched nodes, the pause can last from the first fault until a quarantine after the last.
+        guard touched.count > (nodes - 1) / 2 else { return }
+        allowedPause += SimulationOptions().usualQuarantine + Self.secondsBetweenFaults * (count - 1) * Format.second
     }
 
     /// Healthy servers accept no new connections for a minute, as at a quota. The client's open connections keep
@@ -66,7 +78,8 @@ package struct FaultStory: Sendable {
             let unprotected = run.setting("quarantine", to: "off").setting("clock-watch", to: "off")
             return Comparison(
                 command: run.command(), protected: try run.schedule().simulate().measurements,
-                unprotected: try unprotected.schedule().simulate().measurements, isLeader: isLeader)
+                unprotected: try unprotected.schedule().simulate().measurements, isLeader: isLeader,
+                allowedPause: allowedPause)
         }
     }
 }

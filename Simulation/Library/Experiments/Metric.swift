@@ -37,7 +37,7 @@ struct Metric: Sendable {
     let value: @Sendable (Outcome, Load?) -> Double?
 
     static let availability = shareOfRequests(column: "availability_percent", title: "availability") {
-        $0.latencies.count + $0.declinedRequests + $0.pendingRequests
+        $0.latencies.count - $0.overdueGrants + $0.declinedRequests + $0.pendingRequests
     }
     /// In a chart, an availability of 99 % looks like one of 99.9 %.
     static let unavailability = Metric(

@@ -1,9 +1,10 @@
 import RedlockCore
 
-/// A restart, a failover or a flush of a node, and whether the node's replies have since revealed the loss to each
-/// client.
+/// A restart, a failover, a flush or an eviction on a node, and whether the node's replies have since revealed the loss
+/// to each client.
 struct DataLoss: Sendable {
     let at: Int64
+    private var isEviction = false
     /// The rate of the fastest clock since then, in parts per billion off true time.
     private(set) var fastestRate: Int64 = 0
     /// For each client, whether the node's last answer concealed the loss.
@@ -27,11 +28,19 @@ struct DataLoss: Sendable {
         shownAt = Array(repeating: isNoticed ? time : Clock.never, count: clients)
     }
 
+    /// - Parameter hiddenFrom: The clients that cannot read the node's count of evictions.
+    init(evictionAt time: Int64, after earlier: DataLoss?, clients: Int, hiddenFrom: [Int]) {
+        self.init(at: time, after: earlier, clients: clients, isNoticed: false)
+        isEviction = true
+        for client in hiddenFrom { isHidden[client] = true }
+    }
+
     /// The start of the quarantine; ``Clock/never`` while no client knows of the loss.
     var noticedAt: Int64 { shownAt.reduce(Clock.never, min) }
 
-    /// A restored snapshot of a server's memory makes an old marker look valid.
+    /// A restored snapshot of a server's memory makes an old marker look valid. So does an eviction without its count.
     private func isConcealed(by serverInfo: ServerInfo) -> Bool {
+        if isEviction { return serverInfo.evictions == nil }
         let record = serverInfo.marker.flatMap(DataLossMarker.init)
         let isValid = ![nil, .deposed].contains(record) && record?.incarnation == serverInfo.incarnation
         return isValid && !newMarkers.contains(serverInfo.marker)

@@ -95,6 +95,8 @@ package struct HistoryRecord: Sendable {
         case nodeIsReplica(Int, Bool)
         /// The node may have lost any of its data.
         case dataLost(node: Int, Cause)
+        /// The node has evicted a key, which only clients that may read its count of evictions can see.
+        case evicted(node: Int)
         /// The node's wall clock from now on. `step` is the amount by which it was set, in nanoseconds.
         indirect case nodeClock(Int, Clock, step: Int64)
         /// A node lost the fencing counter of a resource. Nil: its value may be any token that was granted so far.
@@ -251,7 +253,7 @@ package struct HistoryRecord: Sendable {
 
     /// How a node has lost data.
     package enum Cause: Sendable {
-        /// The server was restarted, replaced or flushed. Clients can see that.
+        /// The server was restarted, replaced or flushed, or has evicted keys. Clients can see that.
         case restart
         /// The key was deleted or set back on a running server. No client can see that.
         case unseen

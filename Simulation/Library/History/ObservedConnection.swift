@@ -14,6 +14,8 @@ struct ObservedConnection: Sendable {
     private(set) var quarantinedUntil = Instant.distantPast
     /// Until when the quarantine keeps other clients out, as far as this client can tell. It may reclaim for that long.
     private(set) var mayReclaimUntil = Instant.distantPast
+    /// Whether the node's last answer to a probe had its count of evictions.
+    private(set) var readsEvictions = true
     private var markerID: UInt64?
 
     /// - Parameter connection: Zero for a probe on the existing connection.
@@ -27,6 +29,7 @@ struct ObservedConnection: Sendable {
             unanswered = 0
         }
         guard options.toleratesAmnesia, case .success(let serverInfo) = handshake.primary else { return }
+        readsEvictions = serverInfo.evictions != nil
         let record = serverInfo.ownMarker
         let age = record.map { (serverInfo.clock ?? .zero) - $0.noticedAt } ?? .zero
         let hasChanged = markerID != nil && markerID != record?.id

@@ -10,7 +10,7 @@ struct ObservedNode: Sendable {
     var faults = ObservedFaults()
     var clock = Clock(reading: 0)
     var clockSteps: [(at: Int64, amount: Int64)] = []
-    /// Its last restart, failover or flush.
+    /// Its last restart, failover, flush or eviction.
     var dataLoss: DataLoss?
     /// When it last lost a key in a way that clients cannot see.
     var unseenLossAt = -Clock.never

@@ -164,6 +164,11 @@ extension RunState {
             nodes[node].dataLoss = DataLoss(
                 at: now, after: nodes[node].dataLoss, clients: clients.count, isNoticed: evidence == .probes)
             compareRates()
+        case .evicted(let node):
+            let blind = clients.indices.filter { !self[client: $0, node: node].readsEvictions }
+            nodes[node].dataLoss = DataLoss(
+                evictionAt: now, after: nodes[node].dataLoss, clients: clients.count, hiddenFrom: blind)
+            compareRates()
         case .nodeClock(let node, let clock, let step):
             nodes[node].clock = clock
             if step != 0 { nodes[node].clockSteps.append((now, step)) }

@@ -22,7 +22,7 @@ extension FaultSchedule {
         duration 30s
         """
 
-    private static let holderWithDefaults = """
+    private static let renewingHolder = """
         clients 2
         persistence aof-always
         latency 2ms
@@ -94,39 +94,13 @@ extension FaultSchedule {
             """)
     }
 
-    /// A new process is the first to reach a node that has restarted with its data.
-    mutating func startJobAfterRestart() {
-        become(
-            """
-            nodes 1
-            clients 1
-            job-clients 1
-            persistence aof-always
-            duration 70s
-            at 0s kill client 1 for 10s
-            at 1s restart node 1 for 1s
-            at 11s client 1 acquires wait 1m
-            """)
-    }
-
-    /// The holder never reaches node 3, so nodes 1 and 3 are a quorum without its one key.
-    mutating func leaveOneKey() {
-        become(
-            """
-            \(Self.holderCutOff)
-            nodes 3
-            quarantine 2s
-            at 0s partition client 1 from node 3 for 20s
-            at 300ms partition client 1 from node 2 for 20s
-            """)
-    }
-
     /// All nodes restart empty. None of the other faults keeps the holder from reclaiming a quorum.
     mutating func wipeBesideSlightFaults() {
         become(
             """
-            \(Self.holderWithDefaults)
+            \(Self.renewingHolder)
             nodes 5
+            quarantine 3s
             at 200ms drift client 2 by +2% for 1ms
             at 2s restart node all for 10ms without data
             at 2.5s pause client 1 for 1ms
@@ -137,8 +111,9 @@ extension FaultSchedule {
     mutating func pauseHolderThroughQuarantine() {
         become(
             """
-            \(Self.holderWithDefaults)
+            \(Self.renewingHolder)
             nodes 1
+            quarantine 3s
             at 500ms pause client 1 for 8s
             at 1s restart node 1 for 100ms without data
             """)
@@ -147,8 +122,9 @@ extension FaultSchedule {
     mutating func refuseWritesThroughQuarantine() {
         become(
             """
-            \(Self.holderWithDefaults)
+            \(Self.renewingHolder)
             nodes 1
+            quarantine 3s
             at 1s restart node 1 for 100ms without data
             at 1s evict node 1 policy noeviction for 3.3s
             at 4.301s client 2 acquires renew off attempts 2
@@ -160,7 +136,7 @@ extension FaultSchedule {
     mutating func cutHolderOffWithOldPrimary() {
         become(
             """
-            \(Self.holderWithDefaults)
+            \(Self.renewingHolder)
             nodes 1
             job-clients 2
             at \(sometime)ms block-dials client 1 for 60s
@@ -180,29 +156,14 @@ extension FaultSchedule {
             """)
     }
 
-    /// Two of three nodes restart empty. After their quarantine, a new process asks while the last node is paused.
-    mutating func askDuringRecovery(lastNodePausedFor pause: String) {
-        become(
-            """
-            \(Self.shortLeases)
-            nodes 3
-            at 50ms kill client 1 for 450ms
-            at 50ms kill client 2 for 3950ms
-            at 100ms kill node 1,2 for 100ms
-            at 3.9s pause node 3 for \(pause)
-            at 4.1s client 2 acquires wait 2s
-            """)
-    }
-
-    /// A job whose TTL is above the default is cut off while the only node loses its key.
-    mutating func exposeJobWithRaisedTTL() {
+    /// A holder with this TTL is cut off while the only node loses its key.
+    mutating func exposeHolder(withTTL ttl: String) {
         become(
             """
             nodes 1
             clients 2
-            job-clients 2
-            ttl 48s
-            duration 70s
+            ttl \(ttl)
+            duration 90s
             at 0s client 1 acquires
             at 1s client 2 acquires wait 80s
             at 9s partition client 1
@@ -210,19 +171,15 @@ extension FaultSchedule {
             """)
     }
 
-    /// The only node with a paused holder's key answers after the node timeout.
-    mutating func askBesideDistantKey() {
+    /// The only node evicts the key of a holder that is paused, and then has memory again.
+    mutating func evictKeyOfPausedHolder() {
         become(
             """
-            nodes 3
-            clients 2
-            node-timeout 50ms
-            duration 40s
-            at 0s client 1 acquires
-            at 1s delay node 3 by 70ms
+            \(Self.renewingHolder)
+            nodes 1
+            at 1s client 2 acquires wait 60s
             at 9s pause client 1
-            at 9.99s restart node 1,2 for 10ms without data
-            at 14s client 2 acquires wait 1m
+            at 10s evict node 1 policy volatile-lru for 10ms
             """)
     }
 
@@ -233,6 +190,7 @@ extension FaultSchedule {
             """
             \(Self.shortLeases)
             nodes 1
+            quarantine 3s
             node-timeout 5s
             # After an idle time, the attempt would wait for a confirmation, and not be under way yet.
             at 20ms client 1 acquires attempts 2
@@ -263,6 +221,7 @@ extension FaultSchedule {
             """
             \(Self.shortLeases)
             nodes 3
+            quarantine 3s
             node-timeout 5s
             connect-timeout 5s
             clock-watch off

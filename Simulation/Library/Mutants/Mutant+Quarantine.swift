@@ -56,8 +56,17 @@ extension Mutant {
                 killedBy: [.lossNotice],
                 workload: { $0.pauseHolderThroughQuarantine() }),
             patched(
-                "quarantine-ignores-ttl", summary: "a job with a raised TTL has the default quarantine",
-                killedBy: twoHolders, workload: { $0.exposeJobWithRaisedTTL() }),
+                "quarantine-ignores-ttl", summary: "a request with a raised TTL has the shortest quarantine",
+                killedBy: twoHolders, workload: { $0.exposeHolder(withTTL: "48s") }),
+            patched(
+                "reliance-ignored", summary: "a holder relies on its whole TTL, however short the quarantine is",
+                killedBy: twoHolders, workload: { $0.exposeHolder(withTTL: "2m") }),
+            patched(
+                "renewal-ignores-reliance", summary: "a renewal is valid for longer than the quarantine covers",
+                killedBy: twoHolders, workload: { $0.exposeHolder(withTTL: "2m") }),
+            patched(
+                "eviction-ignored", summary: "an eviction does not start a quarantine", killedBy: twoHolders,
+                workload: { $0.evictKeyOfPausedHolder() }),
             patched(
                 "write-error-ignored", summary: "the quarantine runs while the node refuses writes",
                 killedBy: twoHolders,

@@ -8,8 +8,7 @@ package struct MutantSearch: Sendable {
     private let mutant: Mutant
     private let addsRestart: Bool
 
-    /// - Parameter addsRestart: Whether each run has the default quarantine, and begins with a restart that must excuse
-    ///   nothing.
+    /// - Parameter addsRestart: Whether each run has a quarantine, and begins with a restart that must excuse nothing.
     package init(_ mutant: Mutant, addsRestart: Bool = false) {
         self.mutant = mutant
         self.addsRestart = addsRestart
@@ -52,8 +51,8 @@ extension FaultSchedule {
     /// Restarts the last node without its data, before any lock is taken. A script and its faults follow after the
     /// quarantine.
     fileprivate mutating func beginWithRestart() {
-        options.quarantine = SimulationOptions().quarantine
-        let delay = options.scripted ? 45 * Format.second : 0
+        if !options.toleratesAmnesia { options.quarantine = options.coveringQuarantine }
+        let delay = options.scripted ? options.usualQuarantine + 9 * Format.second : 0
         for index in faults.indices { faults[index].at += delay }
         for index in script.indices { script[index].at += delay }
         endAt += delay

@@ -75,8 +75,10 @@ struct Connection: Sendable {
     var id = ConnectionID(number: 0)
     /// The number of restarts of the node when it accepted the connection; nil until then.
     var incarnation: UInt32?
-    /// The node's data-loss marker, as read by the last handshake or probe on this connection.
+    /// The node's data-loss marker and its count of evictions, as read by the last handshake or probe on this
+    /// connection.
     var marker: String?
+    var evictions: Int64?
     /// The answer to the dial, once the client has it.
     var handshake: Handshake?
     /// The resources whose channels it is subscribed to.

@@ -231,3 +231,8 @@ extension Fault.Kind {
         }
     }
 }
+
+extension Fault {
+    /// The policy of an `evict` fault.
+    package var evictionPolicy: EvictionPolicy { EvictionPolicy(rawValue: text) ?? .noEviction }
+}

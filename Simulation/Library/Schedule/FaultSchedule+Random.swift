@@ -13,14 +13,19 @@ extension FaultSchedule {
         var random = Randomness(seed: seed, purpose: .options)
         let hasDefaults = seed % 5 < Self.defaultSeedsOfFive
         options.drawDeployment(&random)
-        if !hasDefaults { options.drawSettings(&random, profile: profile) }
-        // The default TTL is longer than the drawn ones, so the workload and the faults are slower too.
-        let pace: Int64 = hasDefaults ? 5 : 1
+        let hasLongTTL = seed % Self.seedsForOneLongTTL == Self.defaultSeedsOfFive
+        if hasLongTTL {
+            options.drawLongTTL(&random)
+        } else if !hasDefaults {
+            options.drawSettings(&random, profile: profile)
+        }
+        // These TTLs are longer than the others, so the workload and the faults are slower too.
+        let pace: Int64 = hasDefaults || hasLongTTL ? 5 : 1
         options.drawWorkload(&random, pace: pace)
         var fencing = Randomness(seed: seed, purpose: .fencing)
         options.drawFencing(&fencing)
         options.drawLimits(seed)
-        if !hasDefaults { options.drawClients(seed, profile: profile) }
+        if !hasDefaults, !hasLongTTL { options.drawClients(seed, profile: profile) }
         if profile == .modes { options.drawUses(seed) }
         if profile == .stores { options.drawStores(seed) }
         if profile == .restarts { options.drawRestarts(seed) }
@@ -39,6 +44,8 @@ extension FaultSchedule {
 
     /// How many of five consecutive seeds have the library's default settings.
     private static let defaultSeedsOfFive: UInt64 = 3
+    /// One of this many seeds has a TTL above the default, instead of drawn settings.
+    private static let seedsForOneLongTTL: UInt64 = 15
     private static let shortestRun = SimulationOptions.milliseconds(4_000)
     private static let longestRun = SimulationOptions.milliseconds(25_000)
 
@@ -60,8 +67,25 @@ extension FaultSchedule {
                 time += SimulationOptions.milliseconds(random.within(1...(2 * pause)))
             }
         }
+        if options.toleratesAmnesia { addAbsences() }
         faults.sort { $0.at < $1.at }
         keepContracts(profile)
+    }
+
+    /// Pauses or cuts off all clients but one while nodes lose data, so that a holder cannot reclaim its key. Faults
+    /// that are drawn separately rarely coincide for so long.
+    private mutating func addAbsences() {
+        var random = Randomness(seed: seed, purpose: .faults, index: -1)
+        guard random.chance(perMille: 500) else { return }
+        for loss in faults where loss.kind.takesData && random.chance(perMille: 200) {
+            let start = max(loss.at - random.below(options.ttl / 8), 0)
+            var absence = Fault(random.choose([.pauseClient, .partition]), at: Self.microseconds(start))
+            let present = Int(random.below(Int64(options.clients)))
+            absence.clients = (0..<options.clients).filter { $0 != present }
+            if absence.kind == .partition { absence.nodes = random.choose([loss.nodes, Array(0..<options.nodes)]) }
+            absence.duration = Self.microseconds(random.within(options.ttl / 4...options.ttl * 3 / 2))
+            if !absence.clients.isEmpty { faults.append(absence) }
+        }
     }
 
     /// Changes every fault to one that the profile allows. Drawn faults are already allowed, except for restarts.
@@ -91,9 +115,10 @@ extension FaultSchedule {
         for index in faults.indices { respectContract(index) }
     }
 
-    /// Turns eviction off, unless the profile loses keys.
+    /// Turns eviction off, unless the profile loses keys or the quarantine protects them.
     private mutating func restrictEviction(of index: Int, profile: Profile) {
-        guard faults[index].kind == .evict, !profile.forgets else { return }
+        let isProtected = options.toleratesAmnesia && options.stores.isEmpty
+        guard faults[index].kind == .evict, !profile.forgets, !isProtected else { return }
         faults[index].text = Fault.EvictionPolicy.noEviction.rawValue
     }
 
@@ -101,7 +126,7 @@ extension FaultSchedule {
         var fault = Fault(kind, at: time / 1_000 * 1_000)
         switch kind.target {
         // The quarantine matters most when several nodes lose their data at once.
-        case .node where kind.stopsNode && options.hasDefaultSettings && random.chance(perMille: 250):
+        case .node where kind.stopsNode && options.ttl >= Settings.defaultTTL.count && random.chance(perMille: 250):
             fault.nodes = Self.some(of: options.nodes, using: &random)
         case .node: fault.nodes = [Int(random.below(Int64(options.nodes)))]
         case .client: fault.clients = [Int(random.below(Int64(options.clients)))]
@@ -236,6 +261,12 @@ extension SimulationOptions {
         watchesClocks = random.chance(perMille: 750)
         let lengths = [Self.milliseconds(random.choose([1_000, 3_000])), coveringQuarantine, coveringQuarantine]
         quarantine = random.choose(profile == .restarts ? lengths : lengths + [0])
+    }
+
+    /// Draws a TTL that is mostly longer than the automatic quarantine covers, and sometimes a longer quarantine.
+    mutating func drawLongTTL(_ random: inout Randomness) {
+        ttl = random.within(45...150) * Format.second
+        if random.chance(perMille: 250) { quarantine = random.within(66...100) * Format.second }
     }
 
     mutating func drawWorkload(_ random: inout Randomness, pace: Int64) {

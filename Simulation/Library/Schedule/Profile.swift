@@ -20,7 +20,7 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
     case modes
     /// The tolerated faults and failovers, in runs where some nodes are PostgreSQL, MariaDB or etcd.
     case stores
-    /// Restarts, failovers and deposed primaries with the quarantine on. In half of the runs, processes are
+    /// Restarts, failovers, evictions and deposed primaries with the quarantine on. In half of the runs, processes are
     /// short-lived.
     case restarts
 
@@ -42,7 +42,7 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
         case .restarts:
             [
                 .killNode, .promote, .demote, .switchover, .powerOff, .pauseClient, .partition,
-                .blockDials,
+                .blockDials, .evict,
             ]
         case .operators: tolerated + [.breakLock]
         // The new nodes do not know tokens that are ahead of the clocks, until the lock is acquired on them.

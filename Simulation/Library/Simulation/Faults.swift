@@ -178,7 +178,7 @@ extension Faults {
             cluster.setPersistence(
                 of: node, to: SimulationOptions.Persistence(rawValue: fault.text) ?? .none, timeline: &timeline)
         case .hideInfo: cluster.nodes[node].silences += 1
-        case .evict: cluster.limitMemory(node, shortage: shortage(of: fault), timeline: &timeline)
+        case .evict: cluster.limitMemory(node, shortage: (fault.evictionPolicy, fault.amount), timeline: &timeline)
         case .garbleInfo: cluster.nodes[node].handshakeDefects.append(handshakeDefect(of: fault))
         case .restore: cluster.restoreMachine(node, age: fault.amount, network: &network, timeline: &timeline)
         case .flushScripts: cluster.nodes[node].stored.flushScripts()
@@ -208,7 +208,7 @@ extension Faults {
         case .persist: cluster.setPersistence(of: node, to: options.persistence, timeline: &timeline)
         case .hideInfo: cluster.nodes[node].silences -= 1
         case .evict:
-            let shortage = shortage(of: fault)
+            let shortage = (fault.evictionPolicy, fault.amount)
             cluster.nodes[node].shortages.removeFirst(where: { $0 == shortage })
         case .garbleInfo:
             let defect = handshakeDefect(of: fault)
@@ -218,10 +218,6 @@ extension Faults {
             cluster.setRate(of: node, to: other?.amount ?? options.clockRate(ofNode: node), timeline: &timeline)
         default: break
         }
-    }
-
-    private func shortage(of fault: Fault) -> (Fault.EvictionPolicy, Int64) {
-        (Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction, fault.amount)
     }
 
     private func handshakeDefect(of fault: Fault) -> Fault.HandshakeDefect {

@@ -30,7 +30,7 @@ package enum ClientProcess {
         let lock: any LockUnderTest =
             json["adapter"] == true
             ? Adapter(output: output) { reporter.handle(Redlock.Event(kind: .renewed)) }
-            : try Redlock(nodes: nodes, configuration: settings)
+            : try OwnLock(redlock: Redlock(nodes: nodes, configuration: settings), isJob: options.runsJobs(Int(client)))
         let contenders = (0..<options.workersPerClient).map { worker in
             Contender(
                 worker, lock: lock, options: options,

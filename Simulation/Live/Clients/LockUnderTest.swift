@@ -19,10 +19,16 @@ protocol LeaseUnderTest: Sendable {
     func release() async -> Bool
 }
 
-extension Redlock: LockUnderTest {
+/// This library, with the locks of a job or of ordinary requests.
+struct OwnLock: LockUnderTest {
+    let redlock: Redlock
+    let isJob: Bool
+
     func lease(on key: String, ttl: Duration, wait: Duration, autoRenew: Bool) async throws -> any LeaseUnderTest {
-        try await acquire(key, ttl: ttl, waitingUpTo: wait, autoRenew: autoRenew)
+        try await redlock.acquire(key, isJob ? .job : .exclusive, ttl: ttl, waitingUpTo: wait, autoRenew: autoRenew)
     }
+
+    func shutdown() async { await redlock.shutdown() }
 }
 
 extension Redlock.Lease: LeaseUnderTest {}

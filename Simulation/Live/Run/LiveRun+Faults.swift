@@ -311,7 +311,3 @@ extension LiveRun {
         beginWork(of: client)
     }
 }
-
-extension Fault {
-    fileprivate var evictionPolicy: EvictionPolicy { EvictionPolicy(rawValue: text) ?? .noEviction }
-}

@@ -38,7 +38,7 @@ extension RunState {
     }
 
     /// Whether, at any time in the run, the node's clock may have run ahead of the client's clock, or a key has
-    /// vanished from the node. A restart, a failover or a flush counts only if the quarantine is off.
+    /// vanished from the node. A loss that clients can see counts only if the quarantine is off.
     func mayExpireEarly(_ node: Int, for client: Int) -> Bool {
         max(ratesDifferedAt, clients[client].stoppedUntil, nodes[node].unseenLossAt) >= 0
             || nodes[node].clockGain(since: 0) > 0 || !options.toleratesAmnesia && nodes[node].dataLoss != nil

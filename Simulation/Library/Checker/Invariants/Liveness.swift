@@ -87,6 +87,7 @@ struct Liveness: Monitor {
     private func quarantineEnd(of node: Int, for client: Int, in run: RunState) -> Int64 {
         let end = run[client: client, node: node].mayWaitUntil
         guard run.mayHaveJumped(node, for: client) else { return end }
-        return max(end, run.anyFault.last + run.options.reconnectBound + 4 * max(run.options.ttl, run.options.usualQuarantine))
+        return max(
+            end, run.anyFault.last + run.options.reconnectBound + 4 * max(run.options.ttl, run.options.usualQuarantine))
     }
 }
