@@ -58,7 +58,7 @@ private func readKeys(_ replies: [Reply]) {
         }
         show(status.description)
         _ = try? Break([1], keys, lists: lists, digits: "a")
-        _ = CarryOver([1], keys, lists: lists, recovery: .seconds(60))
+        _ = CarryOver([1], keys, lists: lists, quarantine: .seconds(60))
     }
 }
 

@@ -48,8 +48,6 @@ struct LockWorker {
         }
         if arguments[0] == "once" {
             configuration.nodeTimeout = .milliseconds(Int(arguments[3])!)
-            // The test stops this process for 3 s during the attempt, and no attempt may outlast the quarantine.
-            configuration.quarantine = .fixed(patience)
             configuration.observe { if $0.kind == .attempt, $0.resource != "first" { answer("asked") } }
         }
         if arguments[0] == "watch" {
@@ -108,6 +106,7 @@ struct LockWorker {
             try startThread { input.yield(StandardInput.line()) }
             answer("held \(token)")
             for await _ in lines { break }
+            if Task.isCancelled { answer("stopped") }
         }
         do {
             let redlock = try Redlock.fromEnvironment()

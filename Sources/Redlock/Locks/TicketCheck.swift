@@ -21,7 +21,7 @@ package struct TicketCheck {
     /// Throws if the nodes' configuration rules out the ticket, so that the caller need not wait for the lock first.
     package func checkConfiguration() async throws(RedlockError) {
         var nodes = redlock.nodes.map { _ in KeyDurability() }
-        _ = try await sample(&nodes, ownerID: nil)
+        _ = try await sample(&nodes, ownerID: nil, allNodesUntil: nil)
     }
 
     /// Waits until a quorum keeps the lease's key, even if the task is cancelled.
@@ -29,11 +29,13 @@ package struct TicketCheck {
         let driver = lease.driver
         let deadline = driver.clock.now() + Self.timeLimit
         var nodes = redlock.nodes.map { _ in KeyDurability() }
+        var isFirst = true
         while true {
-            let states = try await sample(&nodes, ownerID: lease.state.ownerID)
+            let states = try await sample(&nodes, ownerID: lease.state.ownerID, allNodesUntil: isFirst ? nil : deadline)
+            isFirst = false
             if redlock.majority.isMet(by: NodeSet(first: nodes.count).filter { states[$0] == .kept }) { return }
             if let loss = lease.loss { throw loss }
-            guard lease.isValid, driver.clock.now() < deadline else {
+            guard lease.isValid, driver.clock.now() + Self.interval * 2 < deadline else {
                 throw refusal(.unavailable, states: states, advice: "Retry")
             }
             await Sleep(until: driver.clock.now() + Self.interval, isInterruptible: false).wait(on: driver)
@@ -41,11 +43,15 @@ package struct TicketCheck {
     }
 
     /// Asks all nodes once. Throws if too many of them can never keep the key.
-    private func sample(_ nodes: inout [KeyDurability], ownerID: OwnerID?) async throws(RedlockError)
+    ///
+    /// - Parameter deadline: The end of the wait for a slow minority; nil not to wait for it.
+    private func sample(_ nodes: inout [KeyDurability], ownerID: OwnerID?, allNodesUntil deadline: Instant?)
+        async throws(RedlockError)
         -> [KeyDurability.State]
     {
         var request = AdminRequest.send([Command(asking: .key, key: key), Command(asking: .persistence)])
-        request.endsAtQuorum = ownerID == nil
+        request.endsAtQuorum = deadline == nil
+        request.latestEnd = deadline ?? .distantFuture
         let askedAt = redlock.driver.clock.now()
         var states: [KeyDurability.State] = []
         for (node, answers) in await redlock.ask(request, inPartitionOf: key).enumerated() {

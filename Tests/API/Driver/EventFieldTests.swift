@@ -106,7 +106,7 @@ struct EventFieldTests {
 
     private static let down: Vote = .failed(.timedOut)
     private static let quarantined: Vote = .failed(
-        .quarantined(Quarantine(.recovering, since: .distantPast, until: .distantFuture), at: .distantPast))
+        .quarantined(Quarantine(.eviction, since: .distantPast, until: .distantFuture), at: .distantPast))
 
     private static let refusals: [(Refusal, String)] = [
         (refusal(.heldByAnother), "lock 'r' is held by another client"),

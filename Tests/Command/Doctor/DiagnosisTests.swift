@@ -81,18 +81,6 @@ struct DiagnosisTests {
         #expect(!diagnosis.votes("node0") && !diagnosis.votes("node1") && diagnosis.votes("node2"))
     }
 
-    @Test(
-        "A node that has lost its data keeps its vote, with a warning about jobs while another node is away",
-        arguments: [false, true])
-    func recovering(isOneAway: Bool) {
-        let diagnosis = Self.diagnose(3) { index, answers in
-            if index == 0, isOneAway { answers.replication["role"] = "slave" }
-            if index == 1 { answers.marker = "ID 1 first-use 1699999990000" }
-        }
-        #expect(diagnosis.verdict != .noQuorum && diagnosis.votes("node1"))
-        #expect(diagnosis.findings.contains { $0.code == .recovering } == isOneAway)
-    }
-
     @Test("A host whose failure takes the quorum away gets a note")
     func sameHost() {
         #expect(Self.diagnose(5, host: { $0 < 2 ? "one" : "host\($0)" }).findings == [])
@@ -114,15 +102,15 @@ struct DiagnosisTests {
 
     @Test(
         "The doctor names the quarantine that a raised TTL needs",
-        arguments: [(60, nil, nil), (120, nil, 127), (120, 127, nil), (48, 36, 54), (30, 5, nil)]
+        arguments: [(60, nil, nil), (120, nil, nil), (120, 36, 66), (48, 36, 54), (30, 5, nil)]
             as [(Int64, Int64?, Int?)])
     func shortQuarantine(ttl: Int64, fixed: Int64?, needed: Int?) {
         var settings = Settings.standard
-        if let fixed { settings.quarantineTimes = QuarantineTimes(all: .seconds(fixed)) }
+        if let fixed { settings.quarantineLength = .fixed(.seconds(fixed)) }
         var expected = Expectations()
         expected.policy = Policy(settings, stores: [.redis])
         expected.ttl = .seconds(ttl)
         let finding = Self.diagnose(3, expected).findings.first { $0.code == .shortQuarantine }
-        #expect(finding.map { String($0.change.split(separator: " ")[2]) } == needed.map { "\($0)s" })
+        #expect(finding?.change == needed.map { "Use the default quarantine in all clients, or set at least \($0) s." })
     }
 }

@@ -55,13 +55,13 @@ struct LateVoteTests {
         }
     }
 
-    @Test("The grant of an unconfirmed server is neither needed nor a veto, if the other grants are enough")
-    func unconfirmedMinority() {
-        var tally = Tally(nodes: 3)
-        for node in 0..<3 { tally.record(.granted, of: node) }
-        let quorum = GrantQuorum(
-            majority: Quorum(nodes: 3), voters: NodeSet(first: 3), recovering: NodeSet(0), unconfirmed: NodeSet(2))
-        #expect(quorum.isConfirmed(tally))
+    @Test("The grant of an unconfirmed server does not count, and does no harm", arguments: [2, 3])
+    func unconfirmedMinority(grants: Int) {
+        let context = Context(now: Instant(nanoseconds: 0), policy: Policy(nodes: 3))
+        var machine = LockMachine(LockTerms(ttl: .seconds(10), maximumHold: nil, autoRenew: false))
+        machine.beginAttempt(as: OwnerID(number: 1), at: context)
+        for node in 0..<grants { _ = machine.recordVote(.granted, from: node, unconfirmed: NodeSet(0), at: context) }
+        #expect(machine.isHeld == (grants == 3))
     }
 
     // MARK: Renewals

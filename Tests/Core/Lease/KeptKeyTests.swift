@@ -135,13 +135,13 @@ struct KeptKeyTests {
             ("121.1", "complete"), ("1....", "nothing"),
             ("ff-..", "nothing"), ("--...", "unknown"),
         ] {
-            let found = CarryOver([1], keys(letters), lists: [NodeSet(first: 4), NodeSet(4)], recovery: .seconds(60))
+            let found = CarryOver([1], keys(letters), lists: [NodeSet(first: 4), NodeSet(4)], quarantine: .seconds(60))
             #expect("\(found)".hasPrefix(state), "\(letters)")
         }
         let endless = KeyReport(value: keys("1")[0]?.value, remaining: .forever)
-        #expect(CarryOver([1], [endless], lists: [], recovery: .seconds(60)) == .nothing)
+        #expect(CarryOver([1], [endless], lists: [], quarantine: .seconds(60)) == .nothing)
         let lease = KeyReport(value: endless.value, remaining: .seconds(60))
-        #expect(CarryOver([1], [lease], lists: [], recovery: .seconds(60)) == .nothing)
+        #expect(CarryOver([1], [lease], lists: [], quarantine: .seconds(60)) == .nothing)
     }
 
     @Test("A reservation on one node does not reserve a lock")

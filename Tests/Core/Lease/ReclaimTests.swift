@@ -11,12 +11,12 @@ struct ReclaimTests {
     ///
     /// - Parameter replicas: How many follow; nil for one that lags.
     private func play(
-        nodes: Int = 1, replicas: Int? = nil, for workload: Workload = .request,
+        nodes: Int = 1, replicas: Int? = nil,
         script: (Script, SessionID) throws -> Void
     ) rethrows {
         try QuarantineTests.play(nodes: nodes) { stage in
             for node in 0..<nodes { stage[server: node].replicas = replicas.map { .init(following: $0) } ?? .lagging }
-            let lock = stage.acquire(autoRenew: true, workload: workload)
+            let lock = stage.acquire(autoRenew: true)
             stage.run(for: .seconds(1))
             try script(stage, lock)
         }
@@ -64,7 +64,7 @@ struct ReclaimTests {
         }
     }
 
-    @Test("A node that never confirmed the key gets none in its quarantine, and is repaired after it")
+    @Test("A node that never confirmed the key is repaired only 3 s after a data loss")
     func neverHadIt() {
         QuarantineTests.play(nodes: 3) { script in
             script.run()
@@ -91,7 +91,7 @@ struct ReclaimTests {
     @Test("A lease that has lapsed during its renewal is not reclaimed, although its key would still exist")
     func lapsedDuringRenewal() {
         QuarantineTests.play { script in
-            let lock = script.acquire(maximumHold: .seconds(5), workload: .job)
+            let lock = script.acquire(maximumHold: .seconds(5))
             script.run(for: .milliseconds(4_200))
             script.expireKeys(on: 0)
             script[server: 0].marker = nil
@@ -156,21 +156,10 @@ struct ReclaimTests {
         }
     }
 
-    @Test(
-        "A holder loses its lease if it reconnects after the quarantine for its workload has ended",
-        arguments: [(Workload.request, "lost-data", true), (.job, "first-use", true), (.job, "lost-data", false)])
-    func late(workload: Workload, cause: String, isLost: Bool) {
-        play(for: workload) { script, _ in
-            script.pause(for: .seconds(3))
-            script.replace(0, by: Script.Server(name: "b", marker: "b 2 \(cause) 1700000002000"))
-            #expect(script.hasLoss == isLost && script.hasKey(0) == !isLost)
-        }
-    }
-
-    @Test("A job with a raised TTL has only 36 s to reclaim", arguments: [35, 37] as [Int64])
+    @Test("A holder has 36 s to reclaim, even with a raised TTL", arguments: [35, 37] as [Int64])
     func raisedTTL(seconds: Int64) {
         QuarantineTests.play { script in
-            script.acquire(ttl: .seconds(60), autoRenew: true, workload: .job)
+            script.acquire(ttl: .seconds(60), autoRenew: true)
             script.run(for: .seconds(1))
             script.pause(for: .seconds(seconds))
             script.replace(0, by: Script.Server(name: "b", marker: "b 2 lost-data 1700000002000"))
@@ -214,7 +203,9 @@ struct ReclaimTests {
     @Test(
         "A reclaim that is answered after the quarantine counts only if the key had survived", arguments: [false, true])
     func lateAnswer(hasSurvived: Bool) {
-        play { script, _ in
+        QuarantineTests.play({ $0.quarantineLength = .fixed(.seconds(3)) }) { script in
+            script.acquire(autoRenew: true)
+            script.run(for: .seconds(1))
             if !hasSurvived { script.expireKeys(on: 0) }
             script.revealLoss()
             script.pause(for: .seconds(3))
@@ -225,7 +216,7 @@ struct ReclaimTests {
 
     @Test("A reclaim waits until its server is confirmed")
     func unconfirmedReclaim() {
-        play(for: .job) { script, _ in
+        play { script, _ in
             _ = refuseDials(script, for: .milliseconds(1_200))
             script.expireKeys(on: 0)
             script.revealLoss()
@@ -236,10 +227,10 @@ struct ReclaimTests {
     }
 
     @Test(
-        "A reclaim that the previous holder's key blocks is retried until the short quarantine ends",
+        "A reclaim that the previous holder's key blocks is retried for 3 s",
         arguments: [false, true])
     func previousKey(isReleased: Bool) {
-        play(for: .job) { script, _ in
+        play { script, _ in
             script.expireKeys(on: 0)
             let acquire = Verb.acquire(milliseconds: isReleased ? 2_500 : 30_000)
             _ = script.execute(Command(.verb(acquire), key: Array("resource".utf8), ownerID: OwnerID(number: 7)), on: 0)
@@ -417,28 +408,6 @@ struct ReclaimTests {
             script.serve(0)
             script.extend(lock)
             #expect(script.awaitsVote(of: 0))
-        }
-    }
-
-    @Test("During a recovery, a node has its veto again once the acquire that waited behind its stall is sent")
-    func vetoAfterStall() {
-        play(nodes: 3) { script, lock in
-            script.release(lock)
-            for node in 0...1 {
-                script.replace(node)
-                script[server: node].replicas = .lagging
-            }
-            script.run(for: .seconds(15))
-            let next = script.acquire()
-            // Node 2 is late with its probe, while the acquire waits for the primary checks.
-            for node in 0...1 { script.serve(node) }
-            script.advance(by: script.policy.nodeTimeout)
-            script.serve(2)
-            for node in 0...2 { script.answerPrimaryCheck(node) }
-            for node in 0...1 { script.serve(node) }
-            #expect(!script.wasGranted(next))
-            script.serve(2)
-            #expect(script.wasGranted(next))
         }
     }
 }

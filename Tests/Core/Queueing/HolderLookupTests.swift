@@ -24,12 +24,11 @@ struct HolderLookupTests {
     }
 
     @Test(
-        "A request gives up at the end of its own wait, and sets no key", arguments: [0, 1_000] as [Int64],
-        [Workload.request, .job])
-    func held(wait: Int64, workload: Workload) {
+        "A request gives up at the end of its own wait, and sets no key", arguments: [0, 1_000] as [Int64])
+    func held(wait: Int64) {
         play { script in
             reclaim(in: script)
-            let lock = script.acquire(wait: .milliseconds(wait), workload: workload)
+            let lock = script.acquire(wait: .milliseconds(wait))
             if wait > 0 {
                 script.run(for: .milliseconds(wait - 1))
                 #expect(script.takeAnswers() == [])
@@ -43,7 +42,7 @@ struct HolderLookupTests {
     @Test("A holder that reclaims its key after the first lookup is found too")
     func lateReclaim() {
         play { script in
-            let lock = script.acquire(workload: .job)
+            let lock = script.acquire(isJob: true)
             script.run(for: .milliseconds(500))
             reclaim(in: script)
             script.run(for: .seconds(3))
@@ -64,7 +63,7 @@ struct HolderLookupTests {
     @Test("While only a quarantine is in its way, a request looks for a holder once a second")
     func rate() {
         play { script in
-            script.acquire(workload: .job)
+            script.acquire(isJob: true)
             script.run(for: .milliseconds(5_500))
             #expect(script.operations(0).count { $0 == .ask(.key) } == 6)
         }
@@ -74,7 +73,7 @@ struct HolderLookupTests {
     func earlierLookup() {
         play(nodes: 3) { script in
             reclaim(on: 0, in: script)
-            let lock = script.acquire(workload: .job)
+            let lock = script.acquire(isJob: true)
             script.run()
             script.expireKeys(on: 0)
             reclaim(on: 1, in: script)
@@ -155,8 +154,8 @@ struct HolderLookupTests {
     func queued() {
         play { script in
             reclaim(in: script)
-            script.acquire(wait: .seconds(60), workload: .job)
-            let lock = script.acquire(workload: .job)
+            script.acquire(wait: .seconds(60), isJob: true)
+            let lock = script.acquire(isJob: true)
             script.run(for: .seconds(2))
             #expect(script.refusal(of: lock)?.reason == .heldByAnother)
         }

@@ -192,7 +192,7 @@ struct OutageAllowanceTests {
         QuarantineTests.play { script in
             script[server: 0].marker = nil
             script.connected(0)
-            let locks = (1...2).map { _ in script.acquire(workload: .job) }
+            let locks = (1...2).map { _ in script.acquire(isJob: true) }
             script[server: 0].marker = "node-0 1 lost-data 1700000001000"
             script.serve(0)
             #expect(script.session(of: locks[1]).request.deadline == script.now + .seconds(36))

@@ -85,7 +85,7 @@ final class Script {
         var evictionPolicy: String?
         var replicas: ServerInfo.Replicas?
         var uptime: Nanoseconds?
-        var hasAlwaysBeenAlone = false
+        var evictions: Int64?
     }
 
     private struct Account {
@@ -169,7 +169,7 @@ extension Script {
     func acquire(
         _ key: String = "resource", ttl: Nanoseconds = .seconds(10), wait: Nanoseconds = .zero, attempts: Int? = nil,
         autoRenew: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil,
-        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, workload: Workload = .request
+        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, isJob: Bool = false
     ) -> SessionID {
         let id = engine.newSession()!
         accounts[id] = Account()
@@ -178,7 +178,7 @@ extension Script {
             deadline: now + wait, maximumAttempts: attempts, autoRenew: autoRenew, maximumHold: maximumHold,
             minimumHold: minimumHold, mode: names.isEmpty ? mode : .several,
             wallClock: wallClock.map { WallClockReading(microseconds: $0, at: now) })
-        request.workload = workload
+        request.waitsOutQuarantine = isJob
         handle(.acquire(id, request))
         return id
     }
@@ -345,7 +345,7 @@ extension Script {
         serverInfo.evictionPolicy = server.evictionPolicy
         serverInfo.replicas = server.replicas
         serverInfo.uptime = server.uptime
-        serverInfo.hasAlwaysBeenAlone = server.hasAlwaysBeenAlone
+        serverInfo.evictions = server.evictions
         return .server(serverInfo)
     }
 

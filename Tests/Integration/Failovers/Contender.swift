@@ -15,6 +15,8 @@ final class Contender: Sendable {
         /// It has found the lock held.
         case waiting
         case holding(token: Int64?)
+        /// Its work was told to stop, but the process has not ended yet.
+        case stopped
         case ended(ChildProcess.Status)
     }
 
@@ -30,7 +32,7 @@ final class Contender: Sendable {
     init(
         _ role: String, _ kind: Kind = .request, isFenced: Bool, connectsFirst: Bool, url: String, launcher: [String]
     ) throws {
-        let work = "echo held $REDLOCK_FENCING_TOKEN; read line"
+        let work = "trap 'echo stopped; exit' TERM; echo held $REDLOCK_FENCING_TOKEN; read line"
         let words =
             switch kind {
             case .request: [Programs.worker, "turn", isFenced ? "fenced" : "plain"] + (connectsFirst ? ["first"] : [])
@@ -46,6 +48,7 @@ final class Contender: Sendable {
                     case "connected": progress.state = .connected
                     case "waiting" where progress.state == .connected: progress.state = .waiting
                     case "held": progress.state = .holding(token: Int64(line.dropFirst("held ".count)))
+                    case "stopped": progress.state = .stopped
                     default: progress.messages.append(line)
                     }
                 }
@@ -60,6 +63,7 @@ final class Contender: Sendable {
     var state: State { progress.withLock { $0.state } }
     var isHolding: Bool { if case .holding = state { true } else { false } }
     var hasEnded: Bool { if case .ended = state { true } else { false } }
+    var hasStopped: Bool { state == .stopped || hasEnded }
     var token: Int64? { if case .holding(let token) = state { token } else { nil } }
 
     /// The state and the last messages, for the report of a failure.

@@ -8,7 +8,7 @@ import RedlockTestSupport
 ///
 /// The holder must work until it is told to finish, no rival may begin before that, and each rival must then get its
 /// turn. One rival has waited since before the event, and the other is a new process that starts with the failover.
-/// Both are requests, because a request has the shortest quarantine.
+/// A holder that is cut off from all servers must stop instead, and no rival may begin before that.
 struct Failover: Sendable {
     /// What happens to the primary.
     enum Event: String, CaseIterable {
@@ -39,8 +39,8 @@ struct Failover: Sendable {
     static let longestOutage = Duration.seconds(20)
     /// How long the holder works after the event. This exceeds the TTL, so the holder needs the new primary.
     private static let work = Duration.seconds(33)
-    /// How long a rival may take to get the free lock.
-    private static let handOver = Duration.seconds(15)
+    /// How long a rival may take to get the free lock, including the rest of the quarantine.
+    private static let handOver = Duration.seconds(45)
 
     let topology: Topology
     let event: Event
@@ -48,8 +48,12 @@ struct Failover: Sendable {
     let losesKey: Bool
     let holderKind: Contender.Kind
     let isFenced: Bool
+    /// Whether the holder loses all its connections at the event, so that it cannot restore its key.
+    var isHolderCutOff = false
 
-    var name: String { "\(topology.name)/\(event.rawValue)/\(losesKey ? "missing" : "present")" }
+    var name: String {
+        "\(topology.name)/\(isHolderCutOff ? "holder-cut-off" : event.rawValue)/\(losesKey ? "missing" : "present")"
+    }
 
     var title: String { "\(name) (\(isFenced ? "fenced " : "")\(holderKind))" }
 
@@ -57,11 +61,13 @@ struct Failover: Sendable {
     /// decides which one begins, so that a row is the same in every build.
     static let all: [Failover] = Topology.all.flatMap { topology in
         let lossy = topology.events.filter { topology.canLoseKeys && $0 != .planned && !$0.hitsProxy }
-        let rows = topology.events.map { ($0, false) } + lossy.map { ($0, true) }
+        let rows =
+            topology.events.map { ($0, false, false) } + lossy.map { ($0, true, false) }
+            + [(topology.events[0], topology.canLoseKeys, true)]
         return zip(topology.name.count..., rows).map { turn, row in
             Failover(
                 topology: topology, event: row.0, losesKey: row.1, holderKind: turn % 2 == 0 ? .request : .command,
-                isFenced: turn % 4 >= 2)
+                isFenced: turn % 4 >= 2, isHolderCutOff: row.2)
         }
     }
 
@@ -83,6 +89,7 @@ struct Failover: Sendable {
         let holder = try await startHolder(on: deployment, in: network)
         try await rivals[0].begin()
 
+        if isHolderCutOff { try network.powerOff([network.holder]) }
         try causeEvent(in: deployment, network: network, proxy: proxy)
         let end = ContinuousClock.now + Self.work
         if !event.hitsProxy {
@@ -187,10 +194,12 @@ extension Failover {
     {
         try await eventually("the work ends") {
             let early = rivals.first { $0.isHolding }
+            if isHolderCutOff, holder.hasStopped { return true }
             try check(holder.isHolding, else: "stopped: \(holder.report)")
             try check(early == nil, else: "TWO HOLDERS: \(early?.report ?? "")")
             return end <= .now
         }
+        try check(holder.hasStopped == isHolderCutOff, else: "not stopped: \(holder.report)")
     }
 
     /// Lets each holder finish, and checks that exactly one rival follows it, with a higher token.
@@ -199,9 +208,11 @@ extension Failover {
         var waiting = rivals
         while true {
             let token = holder.token
-            holder.finish()
-            try await eventually("\(holder.role) ends") { holder.hasEnded }
-            try check(holder.state == .ended(.exited(0)), else: "failed: \(holder.report)")
+            if !isHolderCutOff || holder !== first {
+                holder.finish()
+                try await eventually("\(holder.role) ends") { holder.hasEnded }
+                try check(holder.state == .ended(.exited(0)), else: "failed: \(holder.report)")
+            }
             guard !waiting.isEmpty else { return }
             try? await eventually("a rival begins", within: Self.handOver) { waiting.contains { $0.isHolding } }
             let next = waiting.filter(\.isHolding)

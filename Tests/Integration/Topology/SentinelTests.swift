@@ -13,24 +13,6 @@ import Testing
 struct SentinelTests {
     private static let hour = Duration.seconds(3_600)
 
-    @Test("A server that a Sentinel names never counts as alone, so an old restart keeps its quarantine")
-    func neverAlone() async throws {
-        // With an append-only file, newer servers advance their replication offset even without a replica.
-        let server = try await startCluster(nodes: 1, persistence: .none)
-        let sentinels = try await onOwnThread {
-            try LocalCluster(nodes: 1, persistence: .none, options: ["--sentinel"])
-        }
-        sentinels.nodes[0].command("SENTINEL", "MONITOR", "main", "127.0.0.1", "\(server.nodes[0].port)", "1")
-        let urls = [server.urls[0], "redis+sentinel://127.0.0.1:\(sentinels.nodes[0].port)/main"]
-        let areAlone = try await onOwnThread {
-            try urls.map {
-                try MarkerEditor(NodeAddress($0), keys: KeySpace(), for: .locks).serverInfo.hasAlwaysBeenAlone
-            }
-        }
-        #expect(areAlone == [true, false])
-        withExtendedLifetime((server, sentinels)) {}
-    }
-
     @Test("The subcommands work on the primary that the Sentinels name")
     func subcommands() async throws {
         let set = try await LocalSentinels.start()

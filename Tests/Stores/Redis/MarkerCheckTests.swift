@@ -14,7 +14,7 @@ struct MarkerCheckTests {
     private var reader = AnswerReader()
     private var answers: [Answer] = []
 
-    init() { reader.markerCheck = MarkerCheck(marker: Self.marker) }
+    init() { reader.markerCheck = MarkerCheck(marker: Self.marker, handshake: .server(ServerInfo())) }
 
     /// Returns whether the write ends with a read of the data-loss marker.
     @discardableResult
@@ -27,8 +27,63 @@ struct MarkerCheckTests {
         for reply in replies { try reader.read(reply, into: &answers) }
     }
 
-    private mutating func receiveProbe(marker: Reply) throws {
+    private mutating func receiveProbe(marker: Reply, evictions: Int? = nil, policy: String = "noeviction") throws {
         try receive(.text("run_id:a"), .text("role:master"), .list([.text("1700000000"), .text("0")]), marker)
+        try receive(evictions.map(Self.stats) ?? .text(""), .text("maxmemory:9\r\nmaxmemory_policy:\(policy)"))
+    }
+
+    private static func stats(evictions: Int) -> Reply {
+        .text("# Stats\r\nexpired_keys:7\r\nevicted_keys:\(evictions)\r\nevicted_clients:0\r\n")
+    }
+
+    /// Lets a probe show a server that can evict.
+    private mutating func probeCache(evictions: Int) throws {
+        write(.ask(.identity))
+        try receiveProbe(marker: Self.marker, evictions: evictions, policy: "volatile-lru")
+        answers = []
+    }
+
+    @Test("The evictions are read only on a server that can evict", arguments: ["noeviction", "volatile-lru"])
+    mutating func readsEvictions(policy: String) throws {
+        write(.ask(.identity))
+        try receiveProbe(marker: Self.marker, evictions: 3, policy: policy)
+        write(Self.acquire)
+        try receive(.ok, Self.marker)
+        if policy != "noeviction" {
+            #expect(answers.count == 1)
+            try receive(Self.stats(evictions: 3))
+        }
+        #expect(answers.last == .granted)
+    }
+
+    @Test("After an eviction, only the answers that a lost key could explain fail, even if the marker has changed")
+    mutating func evicted() throws {
+        try probeCache(evictions: 0)
+        let extend = Command.Operation.verb(.extend(milliseconds: 1))
+        write(Self.acquire, Self.acquire, extend, extend, extend, .verb(.release()))
+        try receive(.ok, .null, .integer(1), .integer(0), .integer(-1), .integer(1))
+        try receive(.text("new"), Self.stats(evictions: 1))
+        #expect(answers.map { $0.errorKind != nil } == [true, false, false, true, true, false])
+    }
+
+    @Test("Grants fail until a probe has told the engine of the eviction")
+    mutating func untilProbe() throws {
+        try probeCache(evictions: 0)
+        for isKnown in [false, false, true] {
+            if isKnown { try probeCache(evictions: 1) }
+            write(Self.acquire)
+            try receive(.ok, Self.marker, Self.stats(evictions: 1))
+            #expect((answers.last == .granted) == isKnown)
+        }
+    }
+
+    @Test("A probe that finds an eviction discards the grant before it")
+    mutating func evictedBeforeProbe() throws {
+        try probeCache(evictions: 0)
+        write(Self.acquire, .ask(.identity))
+        try receive(.ok)
+        try receiveProbe(marker: Self.marker, evictions: 1)
+        #expect(answers.count == 2 && answers[0].errorKind != nil)
     }
 
     @Test("Only a write with lock commands ends with a read of the marker")

@@ -26,21 +26,38 @@ struct ServerInfoReaderTests {
         #expect(try serverInfo(Self.primary + "master_replid2:0000\r\n", marker: .text("text")) == expected)
     }
 
-    private static let alone = [
-        "redis_mode": "standalone", "master_replid2": "0000", "repl_backlog_active": "0", "master_repl_offset": "0",
-    ]
-
     @Test(
-        "Each of four fields is needed to prove that a server has always been alone", arguments: alone.keys.sorted(),
-        ["1", "", nil])
-    func proof(field: String, value: String?) throws {
-        func isProof(_ fields: [String: String]) throws -> Bool {
-            try serverInfo(Self.primary + fields.map { "\($0):\($1)\r\n" }.joined()).hasAlwaysBeenAlone
-        }
-        var fields = Self.alone
-        #expect(try isProof(fields))
-        fields[field] = value
-        #expect(try !isProof(fields))
+        "The append-only file keeps a write at once, within a second, or not yet",
+        arguments: [
+            ("aof_enabled:0", "always", .never), ("", nil, .never), ("aof_enabled:1", "no", .never),
+            ("aof_enabled:1", "always", .everyWrite), ("aof_enabled:1", "everysec", .everySecond),
+            ("aof_enabled:1", nil, .everySecond), ("aof_enabled:1 aof_pending_bio_fsync:1", "everysec", .pending),
+            ("aof_enabled:1 aof_last_write_status:err", "always", .pending),
+            ("aof_enabled:1 aof_rewrite_in_progress:1 aof_last_rewrite_time_sec:-1", "always", .pending),
+            ("aof_enabled:1 aof_rewrite_scheduled:1 aof_last_rewrite_time_sec:-1", "always", .pending),
+            ("aof_enabled:1 aof_rewrite_in_progress:1 aof_last_rewrite_time_sec:4", "always", .everyWrite),
+        ] as [(String, String?, ServerInfo.Persistence.DiskSync)])
+    func diskSync(fields: String, fsync: String?, expected: ServerInfo.Persistence.DiskSync) {
+        let setting = fsync.map { Reply.list([.text("appendfsync"), .text($0)]) } ?? .error("NOPERM")
+        let info = InfoText(fields.split(separator: " ").joined(separator: "\r\n"))
+        #expect(ServerInfo.Persistence(info, settings: [setting]).diskSync == expected)
+    }
+
+    @Test("A snapshot holds the sync back only with no-appendfsync-on-rewrite", arguments: ["yes", "no"])
+    func pausedSync(setting: String) {
+        let info = InfoText("aof_enabled:1\r\nrdb_bgsave_in_progress:1")
+        let settings = [Reply.list([.text("no-appendfsync-on-rewrite"), .text(setting)])]
+        #expect(
+            ServerInfo.Persistence(info, settings: settings).diskSync == (setting == "yes" ? .pending : .everySecond))
+    }
+
+    @Test("The slowest replica that is online gives the replicated offset")
+    func offsets() {
+        let info = InfoText(
+            "master_repl_offset:90\nconnected_slaves:3\nslave0:state=online,offset=80,lag=0\n"
+                + "slave1:state=online,offset=70,lag=0\nslave2:state=wait_bgsave,offset=0,lag=0")
+        let persistence = ServerInfo.Persistence(info, settings: [])
+        #expect(persistence.writtenOffset == 90 && persistence.replicatedOffset == 70)
     }
 
     @Test("A master_replid2 changes the server's identity")

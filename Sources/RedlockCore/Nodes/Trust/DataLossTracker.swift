@@ -28,7 +28,7 @@ struct DataLossTracker: Sendable {
     /// ends, so this time errs on the early side.
     private(set) var sharedStart = Instant.distantPast
     /// The ID of the last ``DataLossMarker`` that this client tried to store; nil once the node has a valid marker.
-    private var proposedID: UInt64?
+    private(set) var proposedID: UInt64?
     /// Whether the node denies this client permission to store a ``DataLossMarker``. Locking may still be allowed.
     var isMarkerDenied = false
     /// The error with which the node rejected this client's ``DataLossMarker``. The client ignores the node's grants

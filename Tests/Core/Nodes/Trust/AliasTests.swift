@@ -6,7 +6,7 @@ import Testing
 /// Nodes that are different names of one server.
 @Suite("Aliases", .throttled(.computation))
 struct AliasTests {
-    private static let recovery = QuarantineTimes.standard.recovery
+    private static let quarantine = QuarantineLength.automatic.shortest
 
     /// Nodes 0 and 1 are one server, node 2 is another.
     private static func play(nodes: Int = 3, aliases: Bool = true, script: (Script) throws -> Void) rethrows {
@@ -159,11 +159,11 @@ struct AliasTests {
         }
     }
 
-    @Test("an alias gets the vote after the first name has been unreachable for the recovery time")
+    @Test("an alias gets the vote after the first name has been unreachable for the quarantine time")
     func firstAway() {
         Self.play { script in
             script.disconnect(0, "no such host")
-            script.advance(by: Self.recovery - Nanoseconds(1))
+            script.advance(by: Self.quarantine - Nanoseconds(1))
             script.acquire("early")
             #expect(script.sent(1).isEmpty)
             script.advance(by: Nanoseconds(1))
@@ -178,11 +178,11 @@ struct AliasTests {
         }
     }
 
-    @Test("a first name that comes back within the recovery time keeps the vote after that time")
+    @Test("a first name that comes back within the quarantine time keeps the vote after that time")
     func firstBack() {
         Self.play { script in
             Self.reconnect(script, 0, Self.server("a"))
-            script.advance(by: Self.recovery * 2)
+            script.advance(by: Self.quarantine * 2)
             script.acquire()
             #expect(script.asked == [1, 0, 1])
             #expect(Self.pairs(script) == [[1, 0]])
@@ -194,7 +194,7 @@ struct AliasTests {
         Self.play(nodes: 5, aliases: false) { script in
             for node in 0..<5 { script.connected(node, Self.server(node < 3 ? "a" : "\(node)")) }
             script.disconnect(0, "no such host")
-            script.advance(by: Self.recovery)
+            script.advance(by: Self.quarantine)
             script.acquire()
             #expect(script.sent(1).count == 1)
             #expect(script.sent(2).isEmpty)
@@ -202,13 +202,13 @@ struct AliasTests {
         }
     }
 
-    @Test("an alias that now points to another server votes after the recovery time")
+    @Test("an alias that now points to another server votes after the quarantine time")
     func ownServer() {
         Self.play { script in
             Self.reconnect(script, 1, Self.server("b"))
             script.acquire()
             #expect(script.sent(1).isEmpty)
-            script.run(for: Self.recovery)
+            script.run(for: Self.quarantine)
             script.acquire("later")
             #expect(script.sent(1).count { $0.isAcquire } == 1)
         }
@@ -220,30 +220,30 @@ struct AliasTests {
         var other = ServerNames()
         let now = Instant(nanoseconds: 1_000_000_000)
         for number in 0...Limits.recentServers {
-            names.recordConnection(to: "\(number)", at: now, remembering: Self.recovery)
+            names.recordConnection(to: "\(number)", at: now, remembering: Self.quarantine)
         }
-        other.recordConnection(to: "0", at: now, remembering: Self.recovery)
+        other.recordConnection(to: "0", at: now, remembering: Self.quarantine)
         #expect(names.shared(with: other, at: now) == nil)
-        other.recordConnection(to: "1", at: now, remembering: Self.recovery)
-        #expect(names.shared(with: other, at: now) == now + Self.recovery)
-        #expect(names.shared(with: other, at: now + Self.recovery) == nil)
+        other.recordConnection(to: "1", at: now, remembering: Self.quarantine)
+        #expect(names.shared(with: other, at: now) == now + Self.quarantine)
+        #expect(names.shared(with: other, at: now + Self.quarantine) == nil)
     }
 
     @Test("two nodes that shared several servers are aliases until the last of those is forgotten")
     func severalShared() {
         var names = ServerNames()
         let start = Instant(nanoseconds: 0)
-        names.recordConnection(to: "a", at: start, remembering: Self.recovery)
-        names.recordConnection(to: "b", at: start + .seconds(1), remembering: Self.recovery)
-        names.recordDisconnection(at: start + .seconds(2), remembering: Self.recovery)
-        #expect(names.shared(with: names, at: start + .seconds(3)) == start + .seconds(2) + Self.recovery)
+        names.recordConnection(to: "a", at: start, remembering: Self.quarantine)
+        names.recordConnection(to: "b", at: start + .seconds(1), remembering: Self.quarantine)
+        names.recordDisconnection(at: start + .seconds(2), remembering: Self.quarantine)
+        #expect(names.shared(with: names, at: start + .seconds(3)) == start + .seconds(2) + Self.quarantine)
     }
 
     @Test("without a quarantine, nodes that do not identify their server keep their votes")
     func unknown() {
         RedlockCoreTests.play(nodes: 3, connected: false, { $0.quarantines = false }) { script in
             for node in 0..<3 { script.connected(node, .server(ServerInfo())) }
-            script.advance(by: Self.recovery)
+            script.advance(by: Self.quarantine)
             script.acquire()
             for node in 0..<3 { #expect(script.sent(node).count == 1) }
         }
@@ -254,7 +254,7 @@ struct AliasTests {
         Self.play { script in
             for _ in 1...2 {
                 Self.reconnect(script, 0, .server(ServerInfo()))
-                script.advance(by: Self.recovery / 2)
+                script.advance(by: Self.quarantine / 2)
             }
             #expect(script.isResponsive(1))
         }
@@ -267,7 +267,7 @@ struct AliasTests {
             Self.reconnect(script, 0, Self.server("b"))
             script.advance(by: .seconds(10))
             Self.reconnect(script, 1, Self.server("c"))
-            script.advance(by: Self.recovery - .seconds(1))
+            script.advance(by: Self.quarantine - .seconds(1))
             #expect(!script.isResponsive(2))
             script.advance(by: .seconds(2))
             #expect(script.isResponsive(2))
@@ -285,11 +285,11 @@ struct AliasTests {
         }
     }
 
-    @Test("If the first name moves to another server, its alias stays without a vote for the recovery time")
+    @Test("If the first name moves to another server, its alias stays without a vote for the quarantine time")
     func remembersForRecovery() {
         Self.play { script in
             Self.reconnect(script, 0, Self.server("b"))
-            script.advance(by: Self.recovery - .seconds(1))
+            script.advance(by: Self.quarantine - .seconds(1))
             script.acquire("early")
             #expect(script.asked[1] == 0)
             script.advance(by: .seconds(1))
@@ -303,12 +303,12 @@ struct AliasTests {
         let start = Instant(nanoseconds: 0)
         func names(_ first: String, _ second: String, after seconds: Int64) -> ServerNames {
             var names = ServerNames()
-            names.recordConnection(to: first, at: start, remembering: Self.recovery)
-            names.recordConnection(to: second, at: start + .seconds(seconds), remembering: Self.recovery)
+            names.recordConnection(to: first, at: start, remembering: Self.quarantine)
+            names.recordConnection(to: second, at: start + .seconds(seconds), remembering: Self.quarantine)
             return names
         }
         let (one, other) = (names("a", "b", after: 10), names("b", "a", after: 5))
-        #expect(one.shared(with: other, at: start + .seconds(10)) == start + .seconds(10) + Self.recovery)
-        #expect(other.shared(with: one, at: start + .seconds(10)) == start + .seconds(10) + Self.recovery)
+        #expect(one.shared(with: other, at: start + .seconds(10)) == start + .seconds(10) + Self.quarantine)
+        #expect(other.shared(with: one, at: start + .seconds(10)) == start + .seconds(10) + Self.quarantine)
     }
 }

@@ -69,9 +69,9 @@ struct ClockCorrectionTests {
             let marker = script[server: 0].marker
             gain(.milliseconds(3_001), script)
             #expect(script.engine.quarantine(of: 0, at: script.now)?.reason == .clockJumped(by: .milliseconds(3_001)))
-            #expect(script.quarantineLeft == .seconds(3) && script.quarantineLeft(for: .job) == .seconds(36))
+            #expect(script.quarantineLeft == .seconds(36))
             #expect(!script.isGranted())
-            script.run(for: .seconds(3))
+            script.run(for: .seconds(36))
             #expect(script.isGranted() && script.inQuarantine == [0] && script[server: 0].marker == marker)
         }
     }
@@ -80,7 +80,7 @@ struct ClockCorrectionTests {
     func setting(isOn: Bool) {
         play {
             $0.quarantines = isOn
-            $0.quarantineTimes = QuarantineTimes(all: .seconds(90))
+            $0.quarantineLength = .fixed(.seconds(90))
         } script: { script in
             hold(script)
             gain(.seconds(5), script)

@@ -15,9 +15,14 @@ struct DataLossTrackerTests {
         _ server: String, marker: String?, to tracker: inout DataLossTracker, lastContact: Instant = .distantPast
     ) -> DataLossMarker? {
         let serverInfo = ServerInfo(name: server, incarnation: server, clock: .seconds(1_000), marker: marker)
-        return tracker.observe(
-            serverInfo, isHandshake: true, askedAt: start, lastContact: lastContact,
-            at: Context(now: start, policy: policy))
+        var context = context(at: start)
+        return tracker.observe(serverInfo, isHandshake: true, askedAt: start, lastContact: lastContact, at: &context)
+    }
+
+    private func context(at now: Instant) -> Context {
+        var context = Context(now: now, policy: policy)
+        context.generator = SystemRandomNumberGenerator()
+        return context
     }
 
     private func marker(of server: String, age: Nanoseconds) -> String {
@@ -32,22 +37,14 @@ struct DataLossTrackerTests {
         #expect(causes == [.lostData, .restored])
     }
 
-    @Test("A restart does not shorten the quarantine of a restore")
-    func restartAfterMark() {
-        var tracker = DataLossTracker()
-        show("a", marker: "restored", to: &tracker)
-        #expect(show("b", marker: nil, to: &tracker)?.cause == .restored)
-        show("c", marker: marker(of: "c", age: .zero), to: &tracker)
-        #expect(tracker.quarantine(for: .request, policy: policy).until == start + .seconds(36))
-    }
-
     @Test(
-        "A new client that finds a restarted server continues the quarantine of a restore, until it is over",
-        arguments: [(35 as Int64, DataLossMarker.Cause.restored), (36, .lostData)])
-    func restartSeenByNewClient(age: Int64, cause: DataLossMarker.Cause) {
-        var tracker = DataLossTracker()
-        let earlier = DataLossMarker(incarnation: "a", id: 1, cause: .restored, noticedAt: .seconds(1_000 - age))
-        #expect(show("b", marker: earlier.description, to: &tracker)?.cause == cause)
+        "A server looks new without a marker, and while clients may be waiting for its first quarantine",
+        arguments: [
+            (nil, true), ("a 1 first-use 935000", true), ("a 1 first-use 934000", false), ("a 1 empty 0", false),
+            ("a 1 lost-data 999000", false), ("b 1 first-use 999000", false), ("restored", false),
+        ] as [(String?, Bool)])
+    func looksNew(marker: String?, isNew: Bool) {
+        #expect(ServerInfo(incarnation: "a", clock: .seconds(1_000), marker: marker).looksNew == isNew)
     }
 
     @Test("An address that moves to a recently started server gets a whole quarantine")
@@ -55,7 +52,7 @@ struct DataLossTrackerTests {
         var tracker = DataLossTracker()
         show("a", marker: marker(of: "a", age: .seconds(100)), to: &tracker)
         show("b", marker: marker(of: "b", age: .seconds(2)), to: &tracker, lastContact: start - .seconds(1))
-        #expect(tracker.quarantine(for: .job, policy: policy).until == start + .seconds(36))
+        #expect(tracker.loss.noticedAt == start)
     }
 
     @Test(
@@ -64,12 +61,12 @@ struct DataLossTrackerTests {
     func lostRefusal(isDenied: Bool) throws {
         var tracker = DataLossTracker()
         show("a", marker: nil, to: &tracker)
-        tracker.proposedID = 7
         tracker.isMarkerDenied = isDenied
         let later = start + .seconds(1)
+        var context = context(at: later)
         _ = tracker.observe(
             try #require(tracker.seen), isHandshake: true, askedAt: later, lastContact: start,
-            at: Context(now: later, policy: policy))
+            at: &context)
         #expect(tracker.loss.noticedAt == (isDenied ? start : later))
     }
 }

@@ -12,8 +12,10 @@ final class NodeTrustTests {
 
     private var policy: Policy { Policy(settings, nodes: 2) }
     private var quarantineReports: Int { reports.count { if case .quarantined = $0 { true } else { false } } }
-    private var grantsCountFrom: Instant { trust.grantsCountFrom(for: .request, at: Context(now: now, policy: policy)) }
-    private var jobsWait: Nanoseconds? { trust.quarantine(for: .job, at: now, policy: policy).map { $0.until - now } }
+    private var grantsCountFrom: Instant { trust.distrustedSince + policy.quarantine.shortest }
+    private var quarantineLeft: Nanoseconds? {
+        trust.quarantine(forTTL: .zero, at: now, policy: policy).map { $0.until - now }
+    }
 
     private func advance(seconds: Int64) { now = now + .seconds(seconds) }
 
@@ -52,7 +54,7 @@ final class NodeTrustTests {
     func unchanged() {
         show("a", marker: marker(of: "a"), isHandshake: true)
         for isHandshake in [false, true] { show("a", marker: nil, isHandshake: isHandshake) { $0.clock = nil } }
-        #expect(jobsWait == nil && trust.lossTracker.changeSeenAt == .distantPast)
+        #expect(quarantineLeft == nil && trust.lossTracker.changeSeenAt == .distantPast)
     }
 
     @Test(
@@ -66,16 +68,16 @@ final class NodeTrustTests {
             advance(seconds: 100)
             show("a", marker: nil, isHandshake: true) { $0 = serverInfo }
         }
-        #expect(jobsWait == .seconds(36))
+        #expect(quarantineLeft == .seconds(36))
     }
 
     @Test("A marker that was stored and becomes unreadable begins no second quarantine")
     func storedMarker() throws {
         show("a", marker: nil)
         show("a", marker: marker(of: "a", id: try #require(trust.lossTracker.proposedID), age: 0))
-        advance(seconds: 3)
+        advance(seconds: 36)
         show("a", marker: nil) { $0.clock = nil }
-        #expect(jobsWait == nil)
+        #expect(quarantineLeft == nil)
     }
 
     @Test(
@@ -87,7 +89,7 @@ final class NodeTrustTests {
         inBatch { trust.recordWriteError("no", isDenied: isDenied, into: &$0) }
         advance(seconds: 1)
         show("a", marker: stale)
-        #expect(jobsWait == .seconds(isDenied ? 35 : 36) && quarantineReports == 1)
+        #expect(quarantineLeft == .seconds(isDenied ? 35 : 36) && quarantineReports == 1)
     }
 
     @Test("A marker lengthens the quarantine only if another client wrote it, and only once", arguments: [false, true])
@@ -101,13 +103,13 @@ final class NodeTrustTests {
         let clock = Nanoseconds(now.nanoseconds)
         advance(seconds: 1)
         show("a", marker: stored) { $0.clock = clock }
-        #expect(jobsWait == .seconds(isOwn ? 1 : 2))
+        #expect(quarantineLeft == .seconds(isOwn ? 34 : 35))
     }
 
-    @Test("A node that is known to be new needs no recovery")
+    @Test("A node that is known to be new has no quarantine")
     func declaredEmpty() {
         show("a", marker: marker(of: "a", .declaredEmpty, age: 0))
-        #expect(trust.lossTracker.recoveryEnd(for: .job, policy: policy) < now)
+        #expect(quarantineLeft == nil)
     }
 
     @Test("A quarantine is reported when it begins, begins again or gets worse")
@@ -116,7 +118,7 @@ final class NodeTrustTests {
         advance(seconds: 1)
         show("b", marker: nil)
         #expect(quarantineReports == 2)
-        advance(seconds: 3)
+        advance(seconds: 36)
         show("b", marker: marker(of: "other"))
         show("b", marker: "restored")
         #expect(quarantineReports == 4)
@@ -126,17 +128,18 @@ final class NodeTrustTests {
     func writeError(isDenied: Bool) {
         show("a", marker: nil)
         inBatch { trust.recordWriteError("no", isDenied: isDenied, into: &$0) }
-        #expect(grantsCountFrom == (isDenied ? now + .seconds(3) : .distantFuture))
+        #expect(grantsCountFrom == (isDenied ? now + .seconds(36) : .distantFuture))
         #expect(isDenied ? vote().isQuarantined : vote() == .failed(.errorReply("no")))
         #expect(vote(for: .refused()) == .heldByAnother && vote(to: .extend(milliseconds: 1)) == .granted)
         // The next probe decides whether the quarantine begins again.
-        advance(seconds: 3)
-        #expect(grantsCountFrom <= now && (vote() == .granted) == isDenied)
+        advance(seconds: 36)
+        #expect((vote() == .granted) == isDenied)
     }
 
-    @Test("A clock jump does not shorten a quarantine")
+    @Test("A clock jump begins a running quarantine again")
     func jumpInQuarantine() {
         show("a", marker: "restored")
+        advance(seconds: 1)
         for wall: Int64 in [0, 9] { inBatch { _ = trust.compareClock(.clock(.seconds(wall)), sentAt: now, into: &$0) } }
         #expect(grantsCountFrom == now + .seconds(36))
     }

@@ -7,8 +7,7 @@ import Testing
 /// When a node that may have lost locks grants again, and how its data-loss marker lets clients agree on that.
 @Suite(.throttled(.computation))
 struct QuarantineTests {
-    /// The quarantine of a request.
-    static let length = Nanoseconds.seconds(3)
+    static let length = Nanoseconds.seconds(36)
 
     /// Plays a script to a client that has not been identified yet.
     static func play(nodes: Int = 1, _ change: (inout Settings) -> Void = { _ in }, script: (Script) throws -> Void)
@@ -19,16 +18,14 @@ struct QuarantineTests {
 
     /// Returns how many seconds a new process has to wait, if it starts at this second. Updates the server's data-loss
     /// marker.
-    private func wait(
-        at server: inout Script.Server, second: Int64 = 0, for workload: Workload = .request,
-        times: QuarantineTimes = .standard
-    ) -> Int64 {
+    private func wait(at server: inout Script.Server, second: Int64 = 0, length: QuarantineLength = .automatic) -> Int64
+    {
         var left = Nanoseconds.zero
-        Self.play({ $0.quarantineTimes = times }) { script in
+        Self.play({ $0.quarantineLength = length }) { script in
             script.pause(for: .seconds(second))
             script[server: 0] = server
             script.run()
-            left = script.quarantineLeft(for: workload)
+            left = script.quarantineLeft
             server = script[server: 0]
         }
         return left.secondsRoundedUp
@@ -37,99 +34,151 @@ struct QuarantineTests {
     // MARK: How long it lasts
 
     @Test(
-        "The quarantine's length depends on workload and server state, and later clients see the same end",
+        "The quarantine has one length for every cause, and later clients see the same end",
         arguments: [
-            (Script.Server(name: "new"), 3, 3),
-            (Script.Server(name: "restarted", marker: "a 1 empty 0"), 3, 36),
-            (Script.Server(name: "a", isPromoted: true, marker: "a 1 empty 0"), 3, 36),
-            (Script.Server(name: "a", marker: DataLossMarker.deposed.description), 3, 36),
-            (Script.Server(name: "a", marker: "restored"), 36, 36),
-            (Script.Server(name: "a", marker: "a 1 empty 0"), 0, 0),
-        ] as [(Script.Server, Int64, Int64)])
-    func lengths(server: Script.Server, request: Int64, job: Int64) {
+            (Script.Server(name: "new"), 36),
+            (Script.Server(name: "restarted", marker: "a 1 empty 0"), 36),
+            (Script.Server(name: "restarted long ago", marker: "a 1 empty 0", uptime: .seconds(86_400)), 36),
+            (Script.Server(name: "a", isPromoted: true, marker: "a 1 empty 0"), 36),
+            (Script.Server(name: "a", marker: DataLossMarker.deposed.description), 36),
+            (Script.Server(name: "a", marker: "restored"), 36),
+            (Script.Server(name: "a", marker: "a 1 empty 0", evictions: 2), 36),
+            (Script.Server(name: "a", marker: "a 700000002 empty 0", evictions: 2), 0),
+            (Script.Server(name: "a", marker: "a 1 empty 0", evictions: 0), 0),
+        ] as [(Script.Server, Int64)])
+    func lengths(server: Script.Server, seconds: Int64) {
         var server = server
-        for second: Int64 in [0, 2, 35, 36] {
-            #expect(wait(at: &server, second: second) == max(request - second, 0))
-            #expect(wait(at: &server, second: second, for: .job) == max(job - second, 0))
-        }
-    }
-
-    @Test(
-        "A server counts as new only if its marker is from before an old restart, and it has been alone since",
-        arguments: [
-            ("a 1 empty 0", 67, true, 3), ("a 1 empty 0", 66, true, 36), ("a 1 empty 0", 67, false, 36),
-            ("b 1 lost-data 9000000000000", 67, true, 36), (DataLossMarker.deposed.description, 67, true, 36),
-            ("restored", 67, true, 36),
-        ] as [(String, Int64, Bool, Int64)])
-    func oldRestart(marker: String, uptime: Int64, hasAlwaysBeenAlone: Bool, seconds: Int64) {
-        let server = Script.Server(
-            name: "b", marker: marker, uptime: .seconds(uptime), hasAlwaysBeenAlone: hasAlwaysBeenAlone)
-        var (first, second) = (server, server)
-        #expect(wait(at: &first, for: .job) == seconds)
-        #expect(wait(at: &second, for: .job, times: QuarantineTimes(all: .seconds(50))) == 50)
+        for second: Int64 in [0, 2, 35, 36] { #expect(wait(at: &server, second: second) == max(seconds - second, 0)) }
     }
 
     @Test("A fixed quarantine applies to new servers too, and does not lengthen that of another client")
     func fixed() {
         var server = Script.Server(name: "new")
-        #expect(wait(at: &server, times: QuarantineTimes(all: .seconds(1_800))) == 1_800)
-        #expect(wait(at: &server, second: 1, for: .job) == 2)
+        #expect(wait(at: &server, length: .fixed(.seconds(1_800))) == 1_800)
+        #expect(wait(at: &server, second: 1) == 35)
     }
 
     @Test("A marker from the future, as after a clock that was set back, costs one quarantine")
     func futureMarker() {
         var server = Script.Server(name: "a", marker: "a 1 first-use 9000000000000")
-        #expect([0, 3].map { wait(at: &server, second: $0) } == [3, 0])
+        #expect([0, 36].map { wait(at: &server, second: $0) } == [36, 0])
     }
 
     @Test(
-        "A job waits 36 s if its client knew the old server, even if another client marked the node as new",
-        arguments: [false, true])
-    func knownServer(isMarked: Bool) {
-        Self.play { script in
-            script.run(for: .seconds(1))
-            script.replace(0, by: Script.Server(name: "b", marker: isMarked ? "b 2 first-use 1700000002000" : nil))
-            let job = script.acquire(workload: .job)
-            script.run(for: .seconds(35))
-            #expect(script.isGranted() && !script.wasGranted(job))
-            script.run(for: .seconds(1))
-            #expect(script.wasGranted(job))
-        }
-    }
-
-    @Test(
-        "Only the automatic quarantine of a renewed job follows its TTL, from 36 s to 66 s",
-        arguments: [
-            (.job, 10, true, nil, 36), (.job, 48, true, nil, 54), (.job, 3_600, true, nil, 66),
-            (.job, 3_600, false, nil, 36), (.request, 48, true, nil, 3), (.job, 48, true, 5, 5),
-        ] as [(Workload, Int64, Bool, Int64?, Int64)])
-    func raisedTTL(workload: Workload, ttl: Int64, autoRenew: Bool, fixed: Int64?, wait: Int64) {
-        let times = fixed.map { QuarantineTimes(all: .seconds($0)) } ?? .standard
-        Self.play({ $0.quarantineTimes = times }) { script in
+        "The automatic quarantine follows the TTL, from 36 s to 66 s",
+        arguments: [(10, nil, 36), (48, nil, 54), (3_600, nil, 66), (48, 5, 5)] as [(Int64, Int64?, Int64)],
+        [false, true])
+    func raisedTTL(times: (ttl: Int64, fixed: Int64?, wait: Int64), autoRenew: Bool) {
+        Self.play({ $0.quarantineLength = times.fixed.map { .fixed(.seconds($0)) } ?? .automatic }) { script in
             script[server: 0] = Script.Server(name: "restarted", marker: "a 1 empty 0")
             script.run()
-            let lock = script.acquire(ttl: .seconds(ttl), autoRenew: autoRenew, workload: workload)
-            script.run(for: .seconds(wait) - .milliseconds(1))
+            let lock = script.acquire(ttl: .seconds(times.ttl), autoRenew: autoRenew)
+            script.run(for: .seconds(times.wait) - .milliseconds(1))
             #expect(!script.wasGranted(lock))
             script.run(for: .milliseconds(1))
             #expect(script.wasGranted(lock))
         }
     }
 
-    @Test("A job with the default TTL has the configured times, however short they are")
-    func defaultTTL() {
-        let times = QuarantineTimes(short: .seconds(1), long: .seconds(2))
-        #expect(times.raised(for: Workload.job.outlasting(Settings.defaultTTL)) == times)
-    }
-
     @Test(
-        "The doctor sees what a new client's job waits for: the quarantine, then the recovery",
-        arguments: [(2, .dataLoss(.firstUse)), (3, .recovering), (36, nil)] as [(Int64, Quarantine.Reason?)])
+        "The doctor sees what a new client waits for",
+        arguments: [(35, .dataLoss(.firstUse)), (36, nil)] as [(Int64, Quarantine.Reason?)])
     func firstSight(age: Int64, reason: Quarantine.Reason?) {
         let serverInfo = ServerInfo(name: "a", incarnation: "a", clock: .seconds(age), marker: "a 1 first-use 0")
         let found = Quarantine.atFirstSight(of: serverInfo, at: Instant(nanoseconds: 0), policy: Policy(nodes: 1))
         #expect(found?.reason == reason)
     }
+
+    // MARK: Who waits
+
+    @Test(
+        "After its first grant, a client's request fails at the end of its wait, but its job waits for the quarantine",
+        arguments: [false, true])
+    func patience(isJob: Bool) {
+        Self.play { script in
+            #expect(script.isGranted())
+            script.replace(0)
+            let lock = script.acquire(wait: .seconds(1), isJob: isJob)
+            script.run(for: .seconds(1))
+            let refusal = script.refusal(of: lock)
+            #expect(refusal?.reason == (isJob ? nil : .unavailable))
+            #expect(isJob || refusal?.votes[0].quarantine?.until == script.now + .seconds(35))
+            script.run(for: .seconds(35))
+            #expect(script.wasGranted(lock) == isJob)
+        }
+    }
+
+    @Test("A request waits for the last 8 s of a quarantine", arguments: [(27, false), (28, true)] as [(Int64, Bool)])
+    func lastSeconds(age: Int64, isGranted: Bool) {
+        Self.play { script in
+            #expect(script.isGranted())
+            script.replace(0)
+            script.run(for: .seconds(age))
+            let lock = script.acquire()
+            script.run(for: .seconds(10))
+            #expect(script.wasGranted(lock) == isGranted)
+        }
+    }
+
+    @Test("A request with a long wait asks once a second during a quarantine")
+    func pollRate() {
+        Self.play { script in
+            #expect(script.isGranted())
+            script.replace(0)
+            let lock = script.acquire(wait: .seconds(60))
+            script.run(for: Self.length)
+            #expect(script.wasGranted(lock) && script.operations(0).count { $0 == .ask(.key) } == 36)
+        }
+    }
+
+    // MARK: New servers
+
+    @Test("Initializing ends the quarantine of a new server, but not one after a loss", arguments: [false, true])
+    func initialized(wasKnown: Bool) throws {
+        try Self.play { script in
+            if wasKnown { script.run() }
+            script[server: 0].marker = nil
+            let lock = script.acquire(isJob: true)
+            script.run(for: .milliseconds(5_500))
+            if wasKnown { script.release(lock) }
+            var marker = try #require(script[server: 0].marker.flatMap(DataLossMarker.init))
+            marker.cause = .declaredEmpty
+            script[server: 0].marker = marker.description
+            script.run(for: .seconds(2))
+            #expect(script.wasGranted(lock) && script.isGranted() != wasKnown)
+        }
+    }
+
+    @Test("A client that knew the server corrects the marker of a process that took it for new")
+    func knownServer() {
+        Self.play { script in
+            script.run(for: .seconds(1))
+            script.replace(0, by: Script.Server(name: "b", marker: "b 2 first-use 1700000002000"))
+            #expect(script[server: 0].marker == "b 2 lost-data 1700000002000")
+        }
+    }
+
+    // MARK: Evictions
+
+    @Test("A server that keeps evicting grants nothing, keeps its holder, and is reported once")
+    func evicting() {
+        Self.play { script in
+            script[server: 0].evictions = 0
+            let lock = script.acquire(autoRenew: true)
+            for count: Int64 in 1...60 {
+                script.run(for: .seconds(1))
+                script.expireKeys(on: 0)
+                script[server: 0].evictions = count
+            }
+            script.run(for: .seconds(1))
+            #expect(script.wasGranted(lock) && script.hasKey(0) && script.losses.isEmpty && !script.isGranted())
+            #expect(script.engine.quarantine(of: 0, at: script.now)?.reason == .eviction && script.inQuarantine == [0])
+            script.run(for: Self.length)
+            #expect(script.isGranted())
+        }
+    }
+
+    // MARK: Attempts
 
     @Test("Health shows no quorum during a long quarantine")
     func health() {
@@ -144,7 +193,10 @@ struct QuarantineTests {
         "No attempt outlasts the quarantine, unless that is off",
         arguments: [(2_967, true, true), (2_968, true, false), (2_968, false, true)] as [(Int64, Bool, Bool)])
     func slowAttempt(milliseconds: Int64, quarantines: Bool, isGranted: Bool) {
-        Self.play({ $0.quarantines = quarantines }) { script in
+        Self.play {
+            $0.quarantines = quarantines
+            $0.quarantineLength = .fixed(.seconds(3))
+        } script: { script in
             script.run()
             let lock = script.acquire()
             script.pause(for: .milliseconds(milliseconds))
@@ -377,11 +429,7 @@ extension Script {
     var unverified: [String] { reports.compactMap { if case .unverified(_, let why) = $0 { why } else { nil } } }
 
     /// How long node 0 stays in quarantine.
-    var quarantineLeft: Nanoseconds { quarantineLeft(for: .request) }
-
-    func quarantineLeft(for workload: Workload) -> Nanoseconds {
-        engine.quarantine(of: 0, for: workload, at: now).map { $0.until - now } ?? .zero
-    }
+    var quarantineLeft: Nanoseconds { engine.quarantine(of: 0, at: now).map { $0.until - now } ?? .zero }
 
     func wasGranted(_ lock: SessionID) -> Bool {
         told.contains { if case .granted(lock, _) = $0 { true } else { false } }
