@@ -1,3 +1,4 @@
+import RedlockNodeModel
 import RedlockTestSupport
 import Testing
 

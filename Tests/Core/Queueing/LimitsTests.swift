@@ -122,8 +122,9 @@ struct LimitsTests {
         #expect(table.capacity == Limits.sessions && table.index(of: SessionID(generation: 0, index: 0)) == nil)
         table.capacity = 3
         let request = AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture)
+        let context = Context(now: Instant(nanoseconds: 0), policy: Policy(nodes: 1))
         for _ in 0...3 {
-            if let lock = table.newSession() { _ = table.begin(lock, request: request, at: Instant(nanoseconds: 0)) }
+            if let lock = table.newSession() { _ = table.begin(lock, request: request, at: context) }
         }
         var order: [Int] = []
         while let index = table.nextChange() {

@@ -515,7 +515,7 @@ extension Script {
         switch command.operation {
         case .verb(let verb): return execute(verb, of: command, held, on: node)
         case .write, .ask(.value): return .granted
-        case .ask(.identity): return .identity(handshake(of: node))
+        case .ask(.identity), .ask(.persistence): return .identity(handshake(of: node))
         case .replaceMarker(let text, let old):
             guard nodes[node].server.marker == old else { return .refused() }
             nodes[node].server.marker = text
