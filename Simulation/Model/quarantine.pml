@@ -58,8 +58,7 @@
 
 // ---- Gaps ----
 //
-// Rule 5 is an assumption. Repairs wait for 3 s, and by default the late-reply timeout ends an attempt in that time. But a paused
-// client, or one with a long node timeout, counts later grants. A repair then replaces a lost key of the rival, whose vote still counts.
+// Without rule 5, a repair can replace a lost key of the rival, whose vote still counts.
 #ifdef SLOW_ATTEMPT_COUNTS
 #define ATTEMPT_LIMIT VALIDITY
 #else

@@ -48,6 +48,8 @@ struct LockWorker {
         }
         if arguments[0] == "once" {
             configuration.nodeTimeout = .milliseconds(Int(arguments[3])!)
+            // The test stops this process for 3 s during the attempt, which only a fixed quarantine allows.
+            configuration.quarantine = .fixed(patience)
             configuration.observe { if $0.kind == .attempt, $0.resource != "first" { answer("asked") } }
         }
         if arguments[0] == "watch" {

@@ -26,6 +26,8 @@ extension Redlock {
         ///
         /// A lease is valid for at most as long as the quarantine covers, from its last grant or renewal: by default
         /// 60 s, or the TTL of its acquisition if that is shorter, but at least 30 s.
+        ///
+        /// An attempt to acquire a lock fails if it takes 3 s, or as long as a quarantine that you have set.
         public var quarantine = Quarantine.automatic
 
         /// Whether this client watches the wall clocks of the nodes and of this machine. Default true.

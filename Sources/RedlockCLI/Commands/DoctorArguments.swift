@@ -28,9 +28,7 @@ struct DoctorArguments: Sendable {
         let stores = try? NodeOptions.addresses(arguments).map(\.store.capabilities)
         var expected = Expectations()
         expected.ttl = Nanoseconds(clients.ttl)
-        var settings = clients.settings
-        settings.quarantineLength = .fixed(settings.quarantineLength.forTTL(expected.ttl))
-        expected.policy = Policy(settings, stores: stores ?? [.redis])
+        expected.policy = Policy(clients.settings, stores: stores ?? [.redis])
         expected.timeout =
             try arguments.time("time-limit", Self.timeoutLimits).map { Nanoseconds($0) } ?? .seconds(10)
             + expected.policy.slowDialAllowance

@@ -69,7 +69,8 @@ extension NodeFindings {
                         ? "If all nodes are new, run `redlock init`. Otherwise the quarantine ends by itself."
                         : server.hasMarker
                             ? "Nothing. The quarantine ends by itself."
-                            : "To begin the quarantine now, take any lock on these nodes: redlock run any -- true"))
+                            : "To begin the quarantine now, take any lock on these nodes: redlock run any -- true",
+                    costsVote: server.hasMarker))
         }
         if let problem = server.clockProblem {
             findings.append(

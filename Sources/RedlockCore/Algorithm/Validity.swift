@@ -22,15 +22,14 @@ extension Rules {
         ttl / 1_000 * partsPerMillion / 1_000 + .milliseconds(2)
     }
 
-    /// The maximum duration of an attempt: the shortest quarantine, minus the drift allowance.
+    /// The maximum duration of an attempt: 3 s by default, minus the drift allowance.
     ///
-    /// A node may grant the lock and then lose its data. The node then grants no locks during its quarantine, but
-    /// afterwards it may grant the same lock to another client. So the attempt must be decided before that quarantine
-    /// can end.
+    /// A node may grant the lock and then lose its data. After ``QuarantineLength/repairDelay``, a holder may add its
+    /// key to that node (``Repairs``) and count the node toward its quorum. So the attempt must be decided before then.
     static func longestAttempt(_ settings: Settings) -> Nanoseconds {
         guard settings.quarantines else { return .forever }
-        let quarantine = settings.quarantineLength.shortest
-        return quarantine - drift(of: quarantine, partsPerMillion: settings.driftPartsPerMillion)
+        let delay = settings.quarantineLength.repairDelay
+        return delay - drift(of: delay, partsPerMillion: settings.driftPartsPerMillion)
     }
 
     /// Whether a lease is still valid, and so may be renewed. An expired lease is never renewed, because another client
@@ -52,11 +51,6 @@ struct LockTerms: Sendable {
         let length = min(ttl, reliance)
         let end = Rules.validUntil(start: start, ttl: length, drift: policy.drift(of: length))
         return min(end, maximumHoldEnd(from: start))
-    }
-
-    /// The instant at which an attempt expires if it has not succeeded.
-    func attemptEnd(start: Instant, policy: Policy) -> Instant {
-        min(validUntil(start: start, policy: policy), start + policy.longestAttempt)
     }
 
     func maximumHoldEnd(from start: Instant) -> Instant { maximumHold.map { start + $0 } ?? .distantFuture }

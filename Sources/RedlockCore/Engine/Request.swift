@@ -109,7 +109,7 @@ package struct Refusal: Hashable, Sendable {
         /// Too many nodes reject this client's user, password or commands.
         case denied
         /// The attempt took too long to reach a quorum. Either the lease would already have expired, or the attempt
-        /// exceeded its time limit (slightly less than the shortest quarantine).
+        /// exceeded its time limit (slightly less than 3 s by default).
         case expired
         case cancelled
         case shutDown

@@ -208,7 +208,7 @@ extension Nodes {
     }
 
     /// The nodes whose server has not recently been confirmed to be the primary. Their grants are ignored, because
-    /// another server may have taken over, finished its quarantine and granted the same lock.
+    /// another server may have taken over, on which another client has its key.
     func unconfirmed(at context: borrowing Context) -> NodeSet {
         context.policy.needingPrimaryCheck.filter {
             nodes[$0].trust.primaryCheck.confirmedAt + context.policy.longestAttempt <= context.now

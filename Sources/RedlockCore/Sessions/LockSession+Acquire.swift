@@ -31,7 +31,7 @@ extension LockSession {
     mutating func adopt(_ adoption: Adoption, effects: inout Effects) -> Outcome? {
         precondition(request.maximumAttempts == 1, "an adoption must have exactly one attempt")
         self.adoption = adoption
-        machine.beginAttempt(as: adoption.ownerID, at: effects.context)
+        machine.beginAttempt(as: adoption.ownerID, isAdoption: true, at: effects.context)
         // The release must later go to all nodes. The process that acquired this lease may have set the key on any
         // node, even one that is unreachable now.
         machine.recordSent(to: effects.nodes.all)
@@ -69,27 +69,25 @@ extension LockSession {
             leaveQueuesAsSharedHolder(on: NodeSet(node), effects: &effects)
         }
         updateKeys(with: vote, from: node, round: 0, effects: &effects)
-        let action = machine.recordVote(vote, from: node, unconfirmed: unconfirmed(effects), at: effects.context)
+        let action = machine.recordVote(
+            vote, from: node, unconfirmed: effects.nodes.unconfirmed(at: effects.context), at: effects.context)
         return carryOut(action, effects: &effects)
     }
 
     mutating func recordRaiseVote(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) -> Outcome? {
         guard round == machine.attempt.fencing?.raises else { return nil }
         updateKeys(with: vote, from: node, round: 0, effects: &effects)
-        let action = machine.recordRaiseVote(vote, from: node, unconfirmed: unconfirmed(effects), at: effects.context)
+        let action = machine.recordRaiseVote(
+            vote, from: node, unconfirmed: effects.nodes.unconfirmed(at: effects.context), at: effects.context)
         return carryOut(action, effects: &effects)
     }
 
     mutating func recordFailures(_ failures: [NodeFailure], effects: inout Effects) -> Outcome? {
         guard !failures.isEmpty else { return nil }
         effects.reportVotes(failures, of: id)
-        let action = machine.recordFailures(failures, unconfirmed: unconfirmed(effects), at: effects.context)
+        let action = machine.recordFailures(
+            failures, unconfirmed: effects.nodes.unconfirmed(at: effects.context), at: effects.context)
         return carryOut(action, effects: &effects)
-    }
-
-    /// Returns the nodes whose grants no longer count. The rule does not apply to an adoption, which is a renewal.
-    private func unconfirmed(_ effects: borrowing Effects) -> NodeSet {
-        adoption == nil ? effects.nodes.unconfirmed(at: effects.context) : NodeSet()
     }
 
     private mutating func carryOut(_ action: LockMachine.AttemptAction, effects: inout Effects) -> Outcome? {

@@ -99,11 +99,3 @@ struct ReclaimTests {
         await redlock.shutdown()
     }
 }
-
-extension LocalCluster {
-    /// Kills all nodes, and then starts them again.
-    fileprivate func restart() async throws {
-        for node in nodes { node.kill() }
-        for node in nodes { try await onOwnThread { try node.start() } }
-    }
-}

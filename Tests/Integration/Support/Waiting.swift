@@ -192,6 +192,12 @@ extension LocalCluster {
         }
     }
 
+    /// Kills all servers, and then starts them again.
+    func restart() async throws {
+        for node in nodes { node.kill() }
+        for node in nodes { try await onOwnThread { try node.start() } }
+    }
+
     func hasKey(_ key: String) -> Bool {
         values(of: key).contains { $0 != nil }
     }

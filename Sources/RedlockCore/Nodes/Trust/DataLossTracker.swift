@@ -131,7 +131,8 @@ extension ServerInfo {
 }
 
 extension Quarantine {
-    /// The quarantine that a new client would face if it connected to this server now; nil if there is none.
+    /// The quarantine that a new client with the default TTL would face if it connected to this server now; nil if
+    /// there is none.
     package static func atFirstSight(of info: ServerInfo, at now: Instant, policy: Policy) -> Quarantine? {
         var lossTracker = DataLossTracker()
         var context = Context(now: now, policy: policy)

@@ -52,8 +52,7 @@ struct NodeTrust: Sendable {
     /// another node. Returns nil if a grant would count. Only then is the command worth sending.
     ///
     /// Just after a data loss, we must not restore our missing key in the background either. The node may have granted
-    /// the lock to another client before losing its data. Our key would keep that client from reclaiming its own, and
-    /// would hide the grant from our next renewal.
+    /// the lock to another client before losing its data, and that client's attempt may still count the grant.
     func reasonNotToCount(_ content: PendingCommand.Content, sentAt: Instant, at context: borrowing Context) -> Vote
         .Failure?
     {
@@ -62,7 +61,7 @@ struct NodeTrust: Sendable {
         var ttl = Nanoseconds.zero
         if case .acquire(let milliseconds, _) = content.command.verb {
             ttl = .milliseconds(milliseconds)
-        } else if !content.isOptionalRepair || lossTracker.loss.noticedAt + policy.reaction <= sentAt {
+        } else if !content.isOptionalRepair || lossTracker.loss.noticedAt + policy.quarantine.repairDelay <= sentAt {
             return nil
         }
         guard let quarantine = quarantine(forTTL: ttl, at: sentAt, policy: policy) else { return nil }

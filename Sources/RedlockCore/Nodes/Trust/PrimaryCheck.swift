@@ -2,7 +2,7 @@
 ///
 /// After a failover, the old primary may keep answering its old connections, while new clients lock on the new primary.
 /// The rule: *a vote counts only if the server was confirmed as the primary shortly before the round began. An
-/// attempt must also be decided within the shortest quarantine after the latest confirmation.*
+/// attempt must also be decided within 3 s after the latest confirmation.*
 ///
 /// There are two ways to confirm the primary:
 ///
@@ -17,6 +17,7 @@
 /// - 0 s: The server is confirmed as the primary for the last time.
 /// - 0.1 s: Its replica is promoted.
 /// - 2.5 s: New rounds stop counting the old primary's votes.
+/// - 3 s: Attempts that are still undecided stop counting those votes too.
 /// - 32.2 s: The last lease that the old primary has granted or renewed ends.
 /// - 36.1 s or later: The new primary's quarantine ends.
 struct PrimaryCheck: Sendable {

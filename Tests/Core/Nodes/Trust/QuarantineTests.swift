@@ -190,18 +190,25 @@ struct QuarantineTests {
     }
 
     @Test(
-        "No attempt outlasts the quarantine, unless that is off",
+        "No attempt lasts until a holder may repair a node that has lost the grant, unless the quarantine is off",
         arguments: [(2_967, true, true), (2_968, true, false), (2_968, false, true)] as [(Int64, Bool, Bool)])
     func slowAttempt(milliseconds: Int64, quarantines: Bool, isGranted: Bool) {
-        Self.play {
-            $0.quarantines = quarantines
-            $0.quarantineLength = .fixed(.seconds(3))
-        } script: { script in
+        Self.play({ $0.quarantines = quarantines }) { script in
             script.run()
             let lock = script.acquire()
             script.pause(for: .milliseconds(milliseconds))
             script.serve(0)
             #expect(script.wasGranted(lock) == isGranted)
+        }
+    }
+
+    @Test("An adoption only renews keys, so it may take longer than an attempt")
+    func slowAdoption() {
+        RedlockCoreTests.play(nodes: 1) { script in
+            let lock = script.adopt(OwnerID(number: 1))
+            script.pause(for: .seconds(5))
+            script.reply(0, .granted)
+            #expect(script.wasGranted(lock))
         }
     }
 
