@@ -235,6 +235,14 @@ struct DescriptionTests {
         #expect(try #require(result.count("grants")) >= 4)
     }
 
+    @Test(
+        "the `recovery` of an older file is its quarantine, unless the file has one",
+        arguments: [("", 8), ("quarantine 2s", 2), ("quarantine off", 0), ("lock textbook", 0)] as [(String, Int64)])
+    func olderFile(line: String, seconds: Int64) throws {
+        let run = try RunDescription(text: "recovery 8s\n\(line)\nexpect overlap or veto")
+        #expect(try run.schedule().options.quarantine == seconds * Format.second)
+    }
+
     @Test("the timeline has a lease across its renewals, no key on a dead node, and the quarantine of a job")
     func timeline() throws {
         var simulation = Simulation(

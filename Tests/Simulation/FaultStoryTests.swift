@@ -13,7 +13,9 @@ struct FaultStoryTests {
     }
 
     private func cost(of protected: Measurements, beside unprotected: Measurements) -> String? {
-        FaultStory.Comparison(command: "", protected: protected, unprotected: unprotected, isLeader: true).cost
+        FaultStory.Comparison(
+            command: "", protected: protected, unprotected: unprotected, isLeader: true, allowedPause: 0
+        ).cost
     }
 
     @Test("An overlap counts as a cost of the protections only if the unprotected run has none")

@@ -25,13 +25,36 @@ struct FidelityTests {
         for defect in Fault.HandshakeDefect.allCases { #expect(texts.contains(defect.rawValue), "\(defect)") }
     }
 
-    @Test("tolerated schedules evict nothing, and stop no machine")
+    @Test("tolerated schedules evict keys only under a quarantine, and stop no machine")
     func toleratedContract() {
         let faults = Self.faults(.tolerated)
         #expect(!faults.contains { $0.kind == .freeze || $0.kind == .restore })
-        let policies = Set(faults.filter { $0.kind == .evict }.map(\.text))
-        #expect(policies == [Fault.EvictionPolicy.noEviction.rawValue])
         #expect(faults.contains { $0.kind == .garbleInfo })
+        let evicting = Self.seeds.map { FaultSchedule(random: $0, profile: .tolerated) }
+            .filter { $0.faults.contains { $0.kind == .evict && $0.evictionPolicy != .noEviction } }
+        #expect(!evicting.isEmpty && evicting.allSatisfy(\.options.toleratesAmnesia))
+    }
+
+    @Test("random schedules have TTLs above 60 s, with and without automatic renewal")
+    func longTTLs() {
+        let long = Self.seeds.map { FaultSchedule(random: $0, profile: .restarts).options }
+            .filter { $0.ttl > 60 * Format.second }
+        #expect(long.contains { $0.autoRenewing == 0 } && long.contains { $0.autoRenewing == 1_000 })
+    }
+
+    @Test(
+        "random schedules pause and cut off several clients during a restart",
+        arguments: [Fault.Kind.pauseClient, .partition])
+    func absences(kind: Fault.Kind) {
+        let runs = Self.seeds.map { FaultSchedule(random: $0, profile: .restarts) }.filter(\.options.hasDefaultSettings)
+        let count = runs.count { run in
+            run.faults.contains { absence in
+                absence.kind == kind && absence.clients.count == run.options.clients - 1
+                    && absence.duration > 20 * Format.second
+                    && run.faults.contains { $0.kind.stopsNode && (absence.at...absence.end).contains($0.at) }
+            }
+        }
+        #expect(count >= 10)
     }
 
     @Test(

@@ -94,6 +94,16 @@ struct MeasurementTests {
         #expect(try isAbout(8, "longest_without_grant", in: report))
     }
 
+    @Test("A request that is granted long after its wait is overdue")
+    func overdueGrant() async throws {
+        let columns = try await Simulator().experiment(
+            "--nodes 1 --workload job --rate 1/10s --work 10ms --wait 1s --at '5s restart node 1' --duration 60s --seeds 1"
+        )
+        #expect(columns["failed_requests"]?.compactMap(Double.init) == [0])
+        // The jobs of 10, 20 and 30 s wait until 42 s, which is more than 1 s and 3 s.
+        #expect(columns["unavailability_percent"]?.compactMap(Double.init) == [50])
+    }
+
     /// Without a wait, the jobs of 0.1, 4.1 and 8.1 s hold the lock for 8.9 of 11 s.
     @Test("An experiment gives each measurement in the unit of its column")
     func columns() async throws {

@@ -25,7 +25,7 @@ struct ValidationTests {
         arguments: ["'2s restart node 1' --duration 10s", "'2s failover node 1 for 15s' --duration 24s"])
     func realServers(fault: String) async throws {
         let simulator = try Simulator()
-        let description = "--nodes 1 --rate 10/s --at \(fault)"
+        let description = "--nodes 1 --ttl 2s --quarantine 3s --rate 10/s --at \(fault)"
         let simulated = try await simulator.result("run \(description)").seconds("longest_without_grant")
         #expect(simulated > 3)
         // A busy machine can lengthen a real pause by any time.
@@ -50,7 +50,7 @@ struct ValidationTests {
     @Test(
         "the time without a grant is the outage plus the quarantine, or the rest of a dead holder's TTL",
         arguments: [
-            ("--rate 10/s --at '2s failover node 1 for 5s' --duration 15s", 8.0),
+            ("--rate 10/s --at '2s failover node 1 for 5s' --duration 50s", 41.0),
             ("--rate 10/s --at '2s failover node 1 for 5s' --duration 15s --quarantine off", 5),
             ("--rate 10/s --at '2s restart node 1' --duration 15s --quarantine 7s", 8),
             ("--work 2s --at '2s restart node 1' --duration 45s", 37),
@@ -60,7 +60,7 @@ struct ValidationTests {
             ("--workload leader --at '2s pause client 1 for 5s' --at '9s pause client 1 for 3s' --duration 15s", 5),
             ("--rate 10/s --at '2s kill client all for 6s' --duration 12s", 6),
             ("--rate 10/s --at '2s pause client all for 6s' --duration 12s", 6),
-            ("--rate 10/s --at '2s kill node 1' --at '6s restart node 1' --duration 15s", 8),
+            ("--rate 10/s --at '2s kill node 1' --at '6s restart node 1' --duration 15s --quarantine 3s", 8),
             ("--workload job --rate 1/30s --work 1s --wait 0s --lock textbook --at '25s kill node 1 for 10s'", 0),
         ])
     func pause(description: String, seconds: Double) async throws {
@@ -71,7 +71,8 @@ struct ValidationTests {
     @Test("an overlap lasts from the second grant until the first holder tries to renew")
     func overlap() async throws {
         let result = try await Simulator().result(
-            "run --nodes 1 --workload job --rate 1/3s --wait 0s --clients 2 --at '1s evict node 1' --duration 9s")
+            "run --nodes 1 --workload job --rate 1/3s --wait 0s --clients 2 --at '1s delete node 1 lock 1' --duration 9s"
+        )
         #expect(result.count("overlaps") == 1 && result.count("lost_locks") == 1)
         #expect(abs(try result.seconds("overlap") - 2) < 0.1)
     }

@@ -10,8 +10,11 @@ struct WellKnownScenarioTests {
         arguments: [
             ("kleppmann-pause --fencing on --expect held", "The resource refused 1 late write"),
             ("kleppmann-clock-jump --clock-watch on --expect 'first-loss-at 0.9s..1.5s'", "a node lost its key"),
-            ("failover --quarantine auto --expect 'grant-at 2.2s..7s'", "Within the guarantee"),
-            ("restart-without-persistence --quarantine auto --expect 'grant-at 2.2s..7s'", "Within the guarantee"),
+            ("failover --quarantine auto --duration 40s --expect 'grant-at 36s..38s'", "Within the guarantee"),
+            (
+                "restart-without-persistence --quarantine auto --duration 40s --expect 'grant-at 36s..38s'",
+                "Within the guarantee"
+            ),
         ])
     func remedy(run: String, event: String) async throws {
         let outcome = try await Simulator()("run \(run) --expect 'grants 2'")

@@ -74,7 +74,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// The run was stuck: an engine's timer fired repeatedly without any effect, the run exceeded its maximum number of
     /// steps, or an engine's state was corrupt.
     case progress
-    /// A client counted a grant from a quarantined node, or an attempt took longer than the quarantine.
+    /// A client counted a grant from a quarantined node, or an attempt took too long.
     case quarantine
     /// A holder lost its lock because of restarts or failovers, although it could reach the nodes.
     case retention

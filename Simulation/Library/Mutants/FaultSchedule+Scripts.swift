@@ -237,6 +237,19 @@ extension FaultSchedule {
             """)
     }
 
+    /// Node 3 lacks the key, and accepts writes again only after a renewal has failed on the other two.
+    mutating func failRenewalBeforeRepair() {
+        become(
+            """
+            \(Self.shortLeases)
+            nodes 3
+            at 0s fail node 3 with OOM for 3s
+            at 100ms client 1 acquires attempts 2
+            at 1s fail node 1,2 with MISCONF for 20s
+            at 1.5s client 1 extends
+            """)
+    }
+
     /// An operator takes the lock away from a holder that renews it.
     mutating func breakLock() {
         become(

@@ -17,7 +17,7 @@ extension Mutant {
                 killedBy: [.quarantine],
                 workload: { $0.delayGrant() }),
             patched(
-                "first-use-believed", summary: "a new client assumes that a server without a record is new",
+                "first-use-believed", summary: "a server that looks new to a new client grants at once",
                 killedBy: twoHolders,
                 workload: { $0.exposeHolderToNewProcess() }),
             patched(

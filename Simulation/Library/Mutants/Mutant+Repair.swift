@@ -16,8 +16,7 @@ extension Mutant {
                 }),
             patched(
                 "repair-while-failing", summary: "nodes are repaired although the last extension failed",
-                killedBy: [.repair],
-                workload: { $0.silenceNodes() }),
+                killedBy: [.repair], workload: { $0.failRenewalBeforeRepair() }),
             patched(
                 "repair-with-whole-ttl", summary: "a repaired key gets the whole ttl instead of the remaining time",
                 killedBy: [.repair]),

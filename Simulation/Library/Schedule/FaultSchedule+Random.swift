@@ -13,7 +13,7 @@ extension FaultSchedule {
         var random = Randomness(seed: seed, purpose: .options)
         let hasDefaults = seed % 5 < Self.defaultSeedsOfFive
         options.drawDeployment(&random)
-        let hasLongTTL = seed % Self.seedsForOneLongTTL == Self.defaultSeedsOfFive
+        let hasLongTTL = (seed &+ 1) % Self.seedsForOneLongTTL == 0
         if hasLongTTL {
             options.drawLongTTL(&random)
         } else if !hasDefaults {

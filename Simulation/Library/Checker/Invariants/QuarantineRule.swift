@@ -1,7 +1,7 @@
 import RedlockCore
 
 /// Checks the rules for a node that may have lost locks. During the node's quarantine, its grants must not count. An
-/// attempt must not take longer than the quarantine, or count the vote of a primary that was replaced a whole
+/// attempt must not take 3 s or as long as a fixed quarantine, or count the vote of a primary that was replaced a whole
 /// quarantine ago.
 ///
 /// Every grant is checked, whether or not another client holds the lock, and no fault can excuse a violation.
@@ -12,11 +12,11 @@ struct QuarantineRule: Monitor {
         else { return }
         let client = run.clients[lease.client]
         let length = lease.grantedOnClock - run[attempt: attempt].began
-        if length >= client.shortestQuarantine {
+        if length.count >= run.options.fixedQuarantine(of: lease.client) ?? 3 * Format.second {
             findings.violate(
                 .quarantine,
                 message:
-                    "\(lease.holder) was granted a lock after an attempt of \(Format.length(length.count)), which outlasts the quarantine"
+                    "\(lease.holder) was granted a lock after an attempt of \(Format.length(length.count)), which exceeds the limit"
             )
         }
 
