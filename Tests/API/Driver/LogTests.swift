@@ -136,7 +136,7 @@ struct LogTests {
         #expect(log.map(\.reason) == [nil, "the client was shut down"])
     }
 
-    @Test("One event gives both lengths of a quarantine, for the client's TTL", arguments: [(30, 36), (60, 66)])
+    @Test("One event gives the length of a quarantine, for the client's TTL", arguments: [(30, 36), (60, 66)])
     func quarantine(ttl: Int, length: Int) async throws {
         let redlock = try Redlock(nodes: nodes, configuration: .init(ttl: .seconds(ttl)))
         let events = redlock.events()
@@ -144,7 +144,7 @@ struct LogTests {
         await clock.advance(by: .seconds(120))
         await redlock.shutdown()
         let lines = await events.filter { "\($0)".contains("quarantine") }.reduce(into: []) { $0.append("\($1)") }
-        #expect(lines.count == 1 && lines[0].contains("requests wait 3 s, jobs and leaders wait at least \(length) s"))
+        #expect(lines.count == 1 && lines[0].contains("ends in \(length) s"))
     }
 
     @Test("A stream has no steps of the algorithm, and only general kinds of events about nodes")

@@ -23,7 +23,7 @@ struct OneServerTests {
         #expect(lease.loss?.code == .lost)
     }
 
-    @Test("after a restart without its keys, the holder keeps its lock, requests wait for 3 s, and jobs for 36 s")
+    @Test("after a restart without its keys, the holder keeps its lock, requests fail, and jobs wait for 36 s")
     func restart() async throws {
         let nodes = InMemoryNodes(1, clock: clock, keepsKeys: false)
         let lease = try await Redlock(nodes: nodes).acquire("r", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: true)
@@ -31,17 +31,16 @@ struct OneServerTests {
         try await other.withLock("s", waitingUpTo: .zero) { _ in }
         nodes[0].restart()
         await clock.advance(by: .seconds(1))
-        let request = immediateTask { try await other.withLock("s", waitingUpTo: .zero) { _ in } }
+        let error = await #expect(throws: RedlockError.self) {
+            try await other.withLock("s", waitingUpTo: .zero) { _ in }
+        }
+        #expect(error?.code == .unavailable)
         let job = immediateTask {
             try await other.once("job", run: "1", waitingUpTo: .zero) { _ in true }
         }
-        await clock.advance(by: .seconds(1))
-        #expect(await other.health.waiting == 2)
-        await clock.advance(by: .seconds(2))
-        try await request.value
-        await clock.advance(by: .seconds(31))
+        await clock.advance(by: .seconds(34))
         #expect(await other.health.waiting == 1)
-        await clock.advance(by: .seconds(2))
+        await clock.advance(by: .seconds(3))
         #expect(try await job.value == true && lease.isValid)
     }
 }

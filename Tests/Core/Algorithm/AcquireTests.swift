@@ -86,7 +86,7 @@ struct AcquireTests {
             (.milliseconds(50), .microseconds(47_500)),
             (.seconds(1), .milliseconds(988)),
             (.seconds(10), .milliseconds(9_898)),
-            (.seconds(300), .milliseconds(296_998)),
+            (.seconds(60), .milliseconds(59_398)),
         ])
     func validity(ttl: Nanoseconds, validity: Nanoseconds) {
         play { script in

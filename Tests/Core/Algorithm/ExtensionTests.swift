@@ -185,9 +185,9 @@ struct ExtensionTests {
     func longerTTL() {
         play(nodes: 1) { script in
             let lock = script.hold(ttl: .seconds(10))
-            let caller = script.extend(lock, ttl: .seconds(100))
+            let caller = script.extend(lock, ttl: .seconds(30))
             script.reply(0, .granted)
-            #expect(script.takeAnswers() == [.extended(lock, until: script.now + .milliseconds(98_998), [caller])])
+            #expect(script.takeAnswers() == [.extended(lock, until: script.now + .milliseconds(29_698), [caller])])
         }
     }
 

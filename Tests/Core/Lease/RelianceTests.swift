@@ -6,6 +6,13 @@ import Testing
 
 @Suite("A lease whose TTL is longer than the quarantine covers", .throttled(.computation))
 struct RelianceTests {
+    /// Acquires a lock without automatic renewal, on a node that keeps its key.
+    @discardableResult
+    private func hold(_ script: Script, seconds: Int64 = 600) -> SessionID {
+        defer { script.run() }
+        return script.acquire(ttl: .seconds(seconds))
+    }
+
     @Test(
         "A lease is valid for as long as the quarantine covers, unless the user has chosen a shorter quarantine",
         arguments: [
@@ -44,7 +51,7 @@ struct RelianceTests {
         "Without automatic renewal, a lease lasts for its TTL while its keys are confirmed, and they are not prolonged")
     func confirmed() {
         play(nodes: 1) { script in
-            _ = script.hold(ttl: .seconds(600))
+            hold(script)
             script.run(for: .seconds(590))
             #expect(script.losses.isEmpty && script.sent(0).count(where: \.isExtension) == 108)
             script.run(for: .seconds(10))
@@ -55,7 +62,7 @@ struct RelianceTests {
     @Test("A failed confirmation is retried")
     func retry() {
         play(nodes: 1) { script in
-            _ = script.hold(ttl: .seconds(600))
+            hold(script)
             script.advance(by: .seconds(5))
             script.reply(0, .error("BUSY"))
             script.run(for: .seconds(100))
@@ -66,7 +73,7 @@ struct RelianceTests {
     @Test("An extension beyond the TTL counts only for the 30 s that the rivals' quarantine covers")
     func extended() {
         play(nodes: 1) { script in
-            let lock = script.hold()
+            let lock = hold(script, seconds: 10)
             script.extend(lock, ttl: .seconds(600))
             script.run()
             #expect(script.machine(of: lock).lease.validUntil == script.now + .milliseconds(29_698))
@@ -78,7 +85,7 @@ struct RelianceTests {
     @Test("Short extensions do not put off the confirmation of a long key")
     func shortExtensions() {
         play(nodes: 1) { script in
-            let lock = script.hold(ttl: .seconds(600))
+            let lock = hold(script)
             for _ in 1...40 {
                 script.extend(lock, ttl: .seconds(1))
                 script.run(for: .seconds(2))
@@ -90,7 +97,7 @@ struct RelianceTests {
     @Test("Contact with a new server prolongs the lease only once the key is back there", arguments: [false, true])
     func newServer(isRestored: Bool) {
         play(nodes: 1) { script in
-            let lock = script.hold(ttl: .seconds(600))
+            let lock = hold(script)
             let end = script.machine(of: lock).lease.validUntil
             script.pause(for: .seconds(40))
             let noticedAt = isRestored ? 1_700_000_040_000 : 1_700_000_002_000

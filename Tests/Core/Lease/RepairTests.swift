@@ -84,7 +84,7 @@ struct RepairTests {
 
     @Test("The repair of a node where another client has the key is repeated, up to a limit")
     func heldByAnother() {
-        play(nodes: 5) { script in
+        play(nodes: 5, Settings.coverLongTTLs) { script in
             let start = script.now
             _ = script.acquire(ttl: .seconds(100))
             script.reply(0..<4, .granted)
@@ -442,6 +442,7 @@ extension RepairTests {
     @Test("A node with many open commands gets no repair")
     func busyNode() {
         func patiently(_ settings: inout Settings) {
+            Settings.coverLongTTLs(&settings)
             settings.nodeTimeout = .seconds(20)
             settings.inFlightLimit = Limits.inFlightLimit.upperBound...Limits.inFlightLimit.upperBound
         }

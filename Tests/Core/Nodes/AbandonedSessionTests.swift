@@ -7,7 +7,7 @@ import Testing
 @Suite("A server that holds commits back", .throttled(.computation))
 struct AbandonedSessionTests {
     private func play(on store: Capabilities = .postgreSQL, script: (Script) -> Void) {
-        RedlockCoreTests.play(nodes: 1, stores: [store], script: script)
+        RedlockCoreTests.play(nodes: 1, stores: [store], Settings.coverLongTTLs, script: script)
     }
 
     /// Keeps a command unanswered for this time. Returns how often the connection was replaced, and the start of each

@@ -75,7 +75,7 @@ struct DialTests {
 
     @Test("A holder does not dial etcd beside a healthy connection, even if its answers are still unread")
     func etcd() {
-        play(nodes: 1, stores: [.etcd]) { script in
+        play(nodes: 1, stores: [.etcd], Settings.coverLongTTLs) { script in
             let lock = script.hold(ttl: .seconds(600))
             script.advance(by: .seconds(60))
             script.extend(lock)

@@ -6,8 +6,9 @@ import Testing
 /// How requests wait for a reconnect and a quarantine, and when they stop doing so.
 @Suite(.throttled(.computation))
 struct OutageAllowanceTests {
+    /// Plays a script to a client with a quarantine of 3 s, which its requests wait out.
     private func play(nodes: Int = 1, script: (Script) -> Void) {
-        QuarantineTests.play(nodes: nodes) {
+        QuarantineTests.play(nodes: nodes, { $0.quarantineLength = .fixed(.seconds(3)) }) {
             $0.run(for: .seconds(1))
             script($0)
         }
@@ -115,8 +116,8 @@ struct OutageAllowanceTests {
         }
     }
 
-    @Test("A recovery gives a request no more time in an outage")
-    func recovery() {
+    @Test("A quarantine that has ended gives a request no more time in an outage")
+    func afterQuarantine() {
         play { script in
             script.replace(0)
             script.run(for: .seconds(4))

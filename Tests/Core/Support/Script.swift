@@ -864,6 +864,11 @@ extension Grant {
     }
 }
 
+extension Settings {
+    /// Sets a quarantine so long that a lease is valid for its whole TTL, for scripts that must not meet a renewal.
+    static func coverLongTTLs(_ settings: inout Settings) { settings.quarantineLength = .fixed(.seconds(86_400)) }
+}
+
 extension Policy {
     /// For Redis nodes.
     convenience init(_ settings: Settings = .standard, nodes: Int) {

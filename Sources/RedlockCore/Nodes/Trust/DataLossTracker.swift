@@ -52,15 +52,14 @@ struct DataLossTracker: Sendable {
     /// Checks the server info for signs of a data loss.
     ///
     /// - Parameter lastContact: The time at which this client last reached the previously known server.
-    /// - Returns: The ``DataLossMarker`` to store, if the node's marker is invalid or hides a known loss.
     mutating func observe(
-        _ info: ServerInfo, isHandshake: Bool, askedAt: Instant, lastContact: Instant, at context: inout Context
-    ) -> DataLossMarker? {
+        _ info: ServerInfo, isHandshake: Bool, askedAt: Instant, lastContact: Instant, at context: borrowing Context
+    ) {
         // If the server does not identify itself, a new connection may have reached any server.
         let isNew = !isUnchanged(info) || (isHandshake && info.incarnation == nil)
         let before = exchange(&seen, with: info)
         if isNew, before != nil { changeSeenAt = context.now }
-        guard context.policy.quarantines else { return nil }
+        guard context.policy.quarantines else { return }
 
         guard let (marker, age) = info.validMarker(context.policy) else {
             let wasOverwritten = info.marker != nil && info.marker != before?.marker
@@ -73,10 +72,7 @@ struct DataLossTracker: Sendable {
                 loss = DataLoss(cause: cause, noticedAt: context.now)
                 sharedStart = askedAt
             }
-            guard let clock = info.clock else { return nil }
-            let proposal = DataLossMarker(for: info, random: context.random(), cause: loss.cause, noticedAt: clock)
-            proposedID = proposal.id
-            return proposal
+            return
         }
         writeError = nil
         sharedStart = marker.cause == .declaredEmpty ? .distantPast : askedAt - age
@@ -95,11 +91,20 @@ struct DataLossTracker: Sendable {
             loss = DataLoss(cause: max(marker.cause, loss.cause), noticedAt: max(noticedAt, loss.noticedAt))
         }
         proposedID = nil
-        // A new process has taken the emptied server for a new one. Correct the cause, so that `redlock init` refuses.
-        guard info.looksNew, loss.cause > .firstUse else { return nil }
-        var corrected = marker
-        corrected.cause = loss.cause
-        return corrected
+    }
+
+    /// Returns the ``DataLossMarker`` to store, if the one that was last seen is invalid or hides a known loss.
+    mutating func proposeMarker(at context: inout Context) -> DataLossMarker? {
+        guard context.policy.quarantines, let seen, let clock = seen.clock else { return nil }
+        guard var marker = seen.validMarker(context.policy)?.marker else {
+            let proposal = DataLossMarker(for: seen, random: context.random(), cause: loss.cause, noticedAt: clock)
+            proposedID = proposal.id
+            return proposal
+        }
+        // A new process may have taken the emptied server for a new one. Correct that, so that `redlock init` refuses.
+        guard seen.looksNew, loss.cause > .firstUse else { return nil }
+        marker.cause = loss.cause
+        return marker
     }
 }
 
@@ -135,8 +140,8 @@ extension Quarantine {
     /// there is none.
     package static func atFirstSight(of info: ServerInfo, at now: Instant, policy: Policy) -> Quarantine? {
         var lossTracker = DataLossTracker()
-        var context = Context(now: now, policy: policy)
-        _ = lossTracker.observe(info, isHandshake: true, askedAt: now, lastContact: .distantPast, at: &context)
+        let context = Context(now: now, policy: policy)
+        lossTracker.observe(info, isHandshake: true, askedAt: now, lastContact: .distantPast, at: context)
         let quarantine = lossTracker.quarantine(lasting: policy.quarantine.shortest)
         return now < quarantine.until ? quarantine : nil
     }

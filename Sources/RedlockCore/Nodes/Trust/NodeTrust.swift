@@ -97,8 +97,8 @@ struct NodeTrust: Sendable {
     mutating func observe(_ info: ServerInfo, isHandshake: Bool, askedAt: Instant, into batch: inout Batch) -> Command?
     {
         let before = lossTracker
-        let marker = lossTracker.observe(
-            info, isHandshake: isHandshake, askedAt: askedAt, lastContact: primaryCheck.reachedAt, at: &batch.context)
+        lossTracker.observe(
+            info, isHandshake: isHandshake, askedAt: askedAt, lastContact: primaryCheck.reachedAt, at: batch.context)
         if lossTracker.loss != before.loss { beginQuarantine(after: before, into: &batch) }
         if let earlier = before.seen, info.incarnation != earlier.incarnation {
             primaryCheck.observeNewServer(uptime: info.uptime, at: batch.now)
@@ -111,7 +111,9 @@ struct NodeTrust: Sendable {
             let cost = "each new process waits for a quarantine, and a flush may go unnoticed"
             warn(.serverInfo, report: .unverified(node: node, "\(cost) (\(reason))"), into: &batch)
         }
-        return marker.map { Command(marker: $0.description, insteadOf: info.marker) }
+        return lossTracker.proposeMarker(at: &batch.context).map {
+            Command(marker: $0.description, insteadOf: info.marker)
+        }
     }
 
     private mutating func beginQuarantine(after before: DataLossTracker, into batch: inout Batch) {

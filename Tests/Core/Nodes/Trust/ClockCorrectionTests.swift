@@ -95,7 +95,7 @@ struct ClockCorrectionTests {
             let lock = script.acquire()
             script.run()
             #expect(!script.wasGranted(lock) && !script.hasKey(0))
-            script.run(for: .seconds(3))
+            script.run(for: .seconds(36))
             #expect(script.wasGranted(lock))
         }
     }

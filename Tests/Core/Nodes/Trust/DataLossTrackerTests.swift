@@ -16,7 +16,8 @@ struct DataLossTrackerTests {
     ) -> DataLossMarker? {
         let serverInfo = ServerInfo(name: server, incarnation: server, clock: .seconds(1_000), marker: marker)
         var context = context(at: start)
-        return tracker.observe(serverInfo, isHandshake: true, askedAt: start, lastContact: lastContact, at: &context)
+        tracker.observe(serverInfo, isHandshake: true, askedAt: start, lastContact: lastContact, at: context)
+        return tracker.proposeMarker(at: &context)
     }
 
     private func context(at now: Instant) -> Context {
@@ -63,10 +64,9 @@ struct DataLossTrackerTests {
         show("a", marker: nil, to: &tracker)
         tracker.isMarkerDenied = isDenied
         let later = start + .seconds(1)
-        var context = context(at: later)
-        _ = tracker.observe(
+        tracker.observe(
             try #require(tracker.seen), isHandshake: true, askedAt: later, lastContact: start,
-            at: &context)
+            at: context(at: later))
         #expect(tracker.loss.noticedAt == (isDenied ? start : later))
     }
 }

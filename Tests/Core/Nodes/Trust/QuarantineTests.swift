@@ -38,7 +38,7 @@ struct QuarantineTests {
         arguments: [
             (Script.Server(name: "new"), 36),
             (Script.Server(name: "restarted", marker: "a 1 empty 0"), 36),
-            (Script.Server(name: "restarted long ago", marker: "a 1 empty 0", uptime: .seconds(86_400)), 36),
+            (Script.Server(name: "restarted-long-ago", marker: "a 1 empty 0", uptime: .seconds(86_400)), 36),
             (Script.Server(name: "a", isPromoted: true, marker: "a 1 empty 0"), 36),
             (Script.Server(name: "a", marker: DataLossMarker.deposed.description), 36),
             (Script.Server(name: "a", marker: "restored"), 36),
@@ -82,9 +82,12 @@ struct QuarantineTests {
 
     @Test(
         "The doctor sees what a new client waits for",
-        arguments: [(35, .dataLoss(.firstUse)), (36, nil)] as [(Int64, Quarantine.Reason?)])
-    func firstSight(age: Int64, reason: Quarantine.Reason?) {
-        let serverInfo = ServerInfo(name: "a", incarnation: "a", clock: .seconds(age), marker: "a 1 first-use 0")
+        arguments: [
+            (nil, .dataLoss(.firstUse)), ("a 1 lost-data 1000", .dataLoss(.lostData)), ("a 1 lost-data 0", nil),
+        ]
+            as [(String?, Quarantine.Reason?)])
+    func firstSight(marker: String?, reason: Quarantine.Reason?) {
+        let serverInfo = ServerInfo(name: "a", incarnation: "a", clock: .seconds(36), marker: marker)
         let found = Quarantine.atFirstSight(of: serverInfo, at: Instant(nanoseconds: 0), policy: Policy(nodes: 1))
         #expect(found?.reason == reason)
     }
@@ -171,7 +174,8 @@ struct QuarantineTests {
                 script[server: 0].evictions = count
             }
             script.run(for: .seconds(1))
-            #expect(script.wasGranted(lock) && script.hasKey(0) && script.losses.isEmpty && !script.isGranted())
+            #expect(script.wasGranted(lock) && script.losses == [])
+            #expect(script.hasKey(0) && !script.isGranted())
             #expect(script.engine.quarantine(of: 0, at: script.now)?.reason == .eviction && script.inQuarantine == [0])
             script.run(for: Self.length)
             #expect(script.isGranted())
