@@ -191,13 +191,14 @@ struct FindingTests {
         #expect(trip == .init(median: .milliseconds(5), longest: .milliseconds(9)))
     }
 
-    @Test("The quarantine of a new server is only a note, because requests wait until it ends")
+    @Test("The quarantine of a new server is a note, and costs the vote only once it has begun")
     func quarantine() throws {
         let young = healthy { $0.marker = nil }
         let finding = try #require(young.findings().first)
         #expect(young.codes == [.inQuarantine] && !finding.costsVote)
-        #expect(finding.risk.contains("up to 3 s"), "\(finding.risk)")
-        #expect(finding.change.hasPrefix("Nothing"))
+        #expect(finding.risk.contains("for 36 s after the first client"), "\(finding.risk)")
+        #expect(finding.change.contains("redlock init"))
+        #expect(healthy { $0.marker = "ID 1 lost-data 1699999990000" }.findings().first?.costsVote == true)
     }
 
     @Test(

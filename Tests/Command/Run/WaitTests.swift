@@ -74,19 +74,6 @@ struct WaitTests {
         await redlock.shutdown()
     }
 
-    /// Slow: it waits for a quarantine.
-    @Test("With one node down and the others recovering, withLock succeeds, but redlock run waits")
-    func commandNeedsAllNodes() async throws {
-        let cluster = try await startCluster(nodes: 3, isInitialized: false)
-        RedisNode(server: cluster.nodes[2]).kill()
-        // The command is the first client, so its first line names only the short quarantine of new nodes.
-        try await cluster.start("exec $R run --node-timeout 10s r -- true").skip(
-            to: "all nodes must grant")
-        let redlock = try Redlock.forTest(cluster.urls)
-        try await redlock.withLock("request", waitingUpTo: .seconds(10)) { _ in }
-        await redlock.shutdown()
-    }
-
     @Test("The command says why it waits, and for how long; `--quarantine off` does not wait")
     func notice() async throws {
         let cluster = try await startCluster(nodes: 1, isInitialized: false)
@@ -101,6 +88,6 @@ struct WaitTests {
             nodes: 1, options: ["--user", "bob", "on", ">secret1", "~r", "~r{r}*", "+@all"])
         let node = "--node redis://bob:secret1@127.0.0.1:\(cluster.nodes[0].port)"
         try await cluster.expect(
-            "$R run -n --node-timeout 10s \(node) r -- true", saying: "the data-loss marker: NOPERM")
+            "$R run -n --node-timeout 10s --quarantine 3s \(node) r -- true", saying: "the data-loss marker: NOPERM")
     }
 }

@@ -33,19 +33,12 @@ struct StoreIdentityTests {
         #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
     }
 
-    @Test(
-        "A store without a marker is quarantined, and `init` is too late once it is in use", arguments: OtherStore.all)
+    @Test("A store without a marker is quarantined until `init` has run", arguments: OtherStore.all)
     func withoutMarker(on store: OtherStore) async throws {
         let server = try await store.start(isInitialized: false)
-        #expect(
-            try await Redlock.firstAnswer(of: server.url).contains(
-                "the server or the key prefix is new, empty, or unused since a restart"))
-        let run = try await Programs.run([
-            Programs.redlock, "acquire", "--node-timeout", "10s", "--node", server.url, "r",
-        ])
-        #expect(run.status == .exited(0), "the default quarantine ends: \(run.lines)")
-        _ = try await CLI.run(["init", "--node", server.url])
-        #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("If it is new, run `redlock init`"))
+        #expect(try await CLI.run(["init", "--node", server.url]).status == .exited(0))
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
     }
 
     /// Slow: each store starts three times.

@@ -7,10 +7,10 @@ import Testing
 
 @Suite("A service through restarts and failovers", .timeLimit(.minutes(5)), .throttled(.servers))
 struct FailoverServiceTests {
-    @Test("Requests that do not wait for a holder are granted after a restart or a flush", arguments: [false, true])
+    @Test("With a short quarantine, requests without a wait are granted after a restart or a flush", arguments: [false, true])
     func noFailedRequest(isFlush: Bool) async throws {
         let cluster = try await startCluster(nodes: 1, persistence: .none)
-        let (redlock, events) = try Redlock.observed(cluster.urls)
+        let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
         try await redlock.withLock("before", waitingUpTo: .zero) { _ in }
         if isFlush { cluster.nodes[0].command("FLUSHALL") } else { cluster.nodes[0].kill() }
         try await withThrowingDiscardingTaskGroup { group in
@@ -91,11 +91,11 @@ struct FailoverServiceTests {
         try await cluster.expect(doctor, saying: "ends by itself")
     }
 
-    @Test("A job waits until a new server's quarantine ends, and a long TTL does not lengthen later ones")
+    @Test("A long TTL does not lengthen the quarantine of other clients")
     func longLock() async throws {
-        let cluster = try await startCluster(nodes: 1, isInitialized: false)
-        try await cluster.expect("$R acquire --ttl 30m -n deploy", saying: "the key prefix is new", ".1800000.")
+        let cluster = try await startCluster(nodes: 1)
         try await RedisNode(server: cluster.nodes[0]).restart()
+        try await cluster.start("exec $R acquire --ttl 30m -n deploy").skip(to: "a flush; 6")
         try await cluster.start("exec $R run -n other -- true").skip(to: "a flush; 3")
     }
 }

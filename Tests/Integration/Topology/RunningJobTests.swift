@@ -19,16 +19,13 @@ struct RunningJobTests {
         case sentinel = "Sentinel fails over, as planned"
         case cluster = "A cluster fails over, as planned"
         case slot = "The hash slot moves"
-
-        /// A request waits for a reconnect and a quarantine, but neither for a long outage nor for the end of a move.
-        var failsRequests: Bool { self == .latePromotion || self == .slot }
     }
 
     @Test("topologies.md has a table row for each tested server event")
     func page() {
         let rows = TextFile.lines(of: "docs/operations/topologies.md")
         for event in Event.allCases {
-            let start = "| \(event.rawValue) | keeps its lock | \(event.failsRequests ? "**fail**" : "wait")"
+            let start = "| \(event.rawValue) | keeps its lock | **fail**"
             #expect(rows.contains { $0.hasPrefix(start) })
         }
     }
@@ -66,8 +63,8 @@ struct RunningJobTests {
         #expect(await job.finish().status == .exited(0), "\(event)")
         service.cancel()
         let (failures, longestWait) = await service.value
-        #expect(failures.isEmpty != event.failsRequests, "\(event): \(failures.prefix(3))")
-        #expect(longestWait > .seconds(2), "\(event): no request waited")
+        #expect(!failures.isEmpty && failures.allSatisfy { $0.code == .unavailable }, "\(event)")
+        #expect(longestWait < .seconds(30), "\(event): a request waited for the whole quarantine")
         try await client.withLock("last request", waitingUpTo: .zero) { _ in }
         await client.shutdown()
         print("\(event.rawValue): \(failures.count) requests failed, and the longest took \(longestWait)")
@@ -104,17 +101,12 @@ struct RunningJobTests {
                     node.kill()
                     try await onOwnThread { try node.start() }
                 }
-                // An empty server looks new if a new process reaches it first.
-                try await eventually("an earlier client is back") {
-                    cluster.nodes.allSatisfy { $0.command("EXISTS", "redlock:node") == .integer(1) }
-                }
             }
             return (cluster.urls, happen)
         case .promotion, .latePromotion:
             let cluster = try await startCluster(nodes: 2, persistence: .none)
             try await cluster.nodes[1].follow(cluster.nodes[0])
             func happen() async throws {
-                // A replica without the data-loss marker would look like a new server, on which jobs wait for only 3 s.
                 try await eventually("the replica follows") { cluster.nodes[1].command("EXISTS", "job") == .integer(1) }
                 cluster.nodes[0].kill()
                 if event == .latePromotion { try await Task.sleep(for: .seconds(15)) }

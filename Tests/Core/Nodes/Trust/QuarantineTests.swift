@@ -168,7 +168,7 @@ struct QuarantineTests {
         Self.play { script in
             script[server: 0].evictions = 0
             let lock = script.acquire(autoRenew: true)
-            for count: Int64 in 1...60 {
+            for count: Int64 in 2...60 {
                 script.run(for: .seconds(1))
                 script.expireKeys(on: 0)
                 script[server: 0].evictions = count
