@@ -28,6 +28,7 @@ struct CheckerTests {
         case .overlap: pair { $0.twoHolders(second: $1 ? 2_077 : 2_078) }
         case .quarantine:
             pair { story, isBroken in
+                story.schedule.options.quarantine = HistoryStory.time(3_000)
                 story.restart(0, at: 50)
                 story.meet(0, 0, run: "a", at: 1_000)
                 story.hold(0, at: isBroken ? 3_999 : 4_000, until: 5_900, on: [0, 1, 2])

@@ -12,7 +12,7 @@ struct WellKnownScenarioTests {
             ("kleppmann-clock-jump --clock-watch on --expect 'first-loss-at 0.9s..1.5s'", "a node lost its key"),
             ("failover --quarantine auto --duration 40s --expect 'grant-at 36s..38s'", "Within the guarantee"),
             (
-                "restart-without-persistence --quarantine auto --duration 40s --expect 'grant-at 36s..38s'",
+                "restart-without-persistence --quarantine auto --expect 'grant-at 2.2s..7s'",
                 "Within the guarantee"
             ),
         ])

@@ -91,9 +91,10 @@ struct LiveReadingTests {
         "a restart excuses an overlap only if it took the keys of a holder that could not restore them in the quarantine"
     )
     func restart() {
-        func verdict(lostAt: Int64, survivors: [Int] = [], isPaused: Bool = true) -> Verdict {
+        func verdict(lostAt: Int64, survivors: [Int] = [], isPaused: Bool = true, quarantine: Int64 = Self.time(3_000)) -> Verdict {
             var story = Story()
             story.schedule.options = SimulationOptions()
+            story.schedule.options.quarantine = quarantine
             if isPaused { story.schedule.faults = [Fault(.pauseClient, at: 0, clients: [0], for: Self.time(9_000))] }
             story.attempt("a", client: 0, at: 3_995)
             story.report(.granted, client: 0, at: 4_000, value: 33_000)
@@ -104,6 +105,7 @@ struct LiveReadingTests {
             return story.verdict().outcome.verdict
         }
         #expect(verdict(lostAt: 5_000) == .inconclusive)
+        #expect(verdict(lostAt: 5_000, quarantine: SimulationOptions.automatic) == .violated)
         #expect(verdict(lostAt: 500) == .violated, "before the lock was taken")
         #expect(verdict(lostAt: 6_000) == .violated, "granted in the quarantine")
         #expect(verdict(lostAt: 5_000, survivors: [0]) == .violated)
