@@ -45,6 +45,7 @@ struct Demo {
         transcript.introduce(cluster, resource: resource, ttl: ttl)
 
         let anna = try Contender("Anna", cluster: cluster, transcript: transcript)
+        try await anna.redlock.initializeNodes()
         let bert = try Contender("Bert", cluster: cluster, transcript: transcript)
         try await play(cluster, transcript: transcript, anna, bert)
         await anna.redlock.shutdown()
@@ -57,7 +58,6 @@ struct Demo {
         _ cluster: LocalCluster, transcript: Transcript, _ anna: Contender, _ bert: Contender
     ) async throws {
         transcript.announce("The new servers are initialized, as by `redlock init`, so Anna gets the lock at once.")
-        try await anna.redlock.initializeNodes()
         let annasWork = Task { await anna.work(for: .seconds(60), waitingUpTo: .seconds(20)) }
         await transcript.waitForHolder()
         transcript.announce("Anna works. Bert requests the lock too, and has to wait.")

@@ -91,7 +91,9 @@ struct LiveReadingTests {
         "a restart excuses an overlap only if it took the keys of a holder that could not restore them in the quarantine"
     )
     func restart() {
-        func verdict(lostAt: Int64, survivors: [Int] = [], isPaused: Bool = true, quarantine: Int64 = Self.time(3_000)) -> Verdict {
+        func verdict(lostAt: Int64, survivors: [Int] = [], isPaused: Bool = true, quarantine: Int64 = Self.time(3_000))
+            -> Verdict
+        {
             var story = Story()
             story.schedule.options = SimulationOptions()
             story.schedule.options.quarantine = quarantine
