@@ -17,7 +17,7 @@ struct SeveralHostsTests {
         successor.occupy("resource", for: .seconds(3_000))
         let url = former.url.replacing("/locks", with: ",localhost:\(successor.port)/locks")
         func answer() async throws -> String {
-            let redlock = try Redlock.forTest([url])
+            let (redlock, _) = try Redlock.withQuarantine([url], quarantine: .seconds(3))
             return try await redlock.shuttingDown { await redlock.answer() }
         }
         // On a busy machine, the successor may be too slow for the first dial.

@@ -7,7 +7,9 @@ import Testing
 
 @Suite("A service through restarts and failovers", .timeLimit(.minutes(5)), .throttled(.servers))
 struct FailoverServiceTests {
-    @Test("With a short quarantine, requests without a wait are granted after a restart or a flush", arguments: [false, true])
+    @Test(
+        "With a short quarantine, requests without a wait are granted after a restart or a flush",
+        arguments: [false, true])
     func noFailedRequest(isFlush: Bool) async throws {
         let cluster = try await startCluster(nodes: 1, persistence: .none)
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
