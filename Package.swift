@@ -127,7 +127,8 @@ let tests: [Target] = [
     .executableTarget(
         name: "RedlockLockWorker", dependencies: ["Redlock", "RedlockServers"], path: "Tests/LockWorker"),
     .executableTarget(
-        name: "RedlockBenchmarks", dependencies: ["RedlockCommandSupport", "RedlockServers", "RedlockTesting"],
+        name: "RedlockBenchmarks",
+        dependencies: ["RedlockAdmin", "RedlockCommandSupport", "RedlockServers", "RedlockTesting"],
         path: "Tests/Benchmarks"),
     .testTarget(
         name: "RedlockCoreTests",

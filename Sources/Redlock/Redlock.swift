@@ -194,8 +194,8 @@ extension Redlock {
     /// The call can outlast `wait` while nodes are slow, reconnecting or in quarantine. Cancellation still interrupts
     /// the call. On Redis with the default settings, the extra time is up to 11 s: 5 s for unreachable nodes, 3 s of
     /// ``Configuration/quarantine``, and 3 s for a final attempt. Overloaded nodes can add another 2 s. Once an outage
-    /// has lasted 10 s, or if a quarantine has more time left, calls fail at the end of `wait`. Until the client has
-    /// had its first grant, the call waits for the whole quarantine instead.
+    /// has lasted 10 s, or if a quarantine has more time left, calls fail at the end of `wait`. If the quarantine
+    /// began before the client's first grant, the call waits for all of it instead.
     ///
     /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference (which
     /// on macOS requires 26.4). If the lease expires before `body` can start, because this process was paused, the

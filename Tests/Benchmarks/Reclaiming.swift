@@ -2,7 +2,7 @@ import Redlock
 import RedlockServers
 
 /// One process with default settings holds many leases, and its only server restarts empty. What is not reclaimed
-/// within the quarantine is lost.
+/// within its validity is lost.
 enum Reclaiming {
     struct Result: Sendable {
         let count: Int
@@ -11,20 +11,22 @@ enum Reclaiming {
         let seconds: Double
     }
 
-    /// Twice the quarantine. By then, each holder knows whether it has lost its lease.
-    private static let observation = Duration.seconds(6)
+    /// The default TTL. By then, each holder knows whether it has lost its lease.
+    private static let timeLimit = Duration.seconds(30)
 
     static func run(leases count: Int) async throws -> Result {
         let cluster = try LocalCluster(nodes: 1, persistence: .none)
         defer { cluster.stop() }
         let server = cluster.nodes[0]
+        server.declareEmpty()
         return try await withRedlock(cluster.urls, Redlock.Configuration()) { redlock in
             try await redlock.holding(count) { leases in
                 server.kill()
                 try server.start()
                 let start = ContinuousClock.now
                 var last = (keys: Int64(0), at: start)
-                while .now < start + observation {
+                // The server also has the data-loss marker.
+                while last.keys <= count, .now < start + timeLimit {
                     try await Task.sleep(for: .milliseconds(20))
                     if case .integer(let keys) = server.command("DBSIZE"), keys > last.keys {
                         last = (Int64(keys), .now)

@@ -1,4 +1,5 @@
 import Redlock
+import RedlockAdmin
 import RedlockRedis
 import RedlockServers
 
@@ -29,9 +30,10 @@ struct ShardUse {
         var configuration = Redlock.Configuration()
         configuration.partitions = Self.partitions
         return try await withRedlock([cluster.url], configuration) { partitioned in
-            try await withRedlock(single.urls) { plain in
+            try await partitioned.initializeNodes()
+            return try await withRedlock(single.urls) { plain in
                 let loads = [partitioned, plain].map { LibraryLoad(redlock: $0, keyPrefix: "shards:") }
-                // Wait until the quarantine of every partition has ended.
+                // Connect every partition before the measurement.
                 for load in loads { _ = try await load.run(callers: Self.callers, for: .milliseconds(50)) }
                 var cycles: [[Double]] = [[], []]
                 // Alternate, so that other load on the machine affects both equally.

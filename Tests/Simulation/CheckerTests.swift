@@ -33,7 +33,7 @@ struct CheckerTests {
                 story.meet(0, 0, run: "a", at: 1_000)
                 story.hold(0, at: isBroken ? 3_999 : 4_000, until: 5_900, on: [0, 1, 2])
                 story.restart(1, at: 50)
-                story.meet(1, 1, run: "b", at: 1_000)
+                story.meet(1, 1, run: "b", at: 2_000)
             }
         case .validity: pair { $0.hold(0, at: 100, until: $1 ? 2_079 : 2_078) }
         case .retention, .clockGain: preconditionFailure("its mutants show it")

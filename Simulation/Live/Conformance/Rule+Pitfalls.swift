@@ -123,6 +123,8 @@ extension Rule {
             workers 6
             locks 3
             ttl 3s
+            # For this library: one TTL, as for Redlock's delayed restart. The default also covers a TTL of 30 s.
+            quarantine 3s
             renew off
             duration 16s
             # This request waits as the later ones do, so that the restart is the only difference.

@@ -25,6 +25,8 @@ struct Nodes: Sendable {
 
     let all: NodeSet
     private var nodes: [Node]
+    /// When the nodes first granted a lock to this client; see ``OutageAllowance``.
+    var firstGrantAt = Instant.distantFuture
     private(set) var wantsSubscriptions = false
     /// When to close the subscription connections because they are unused.
     private var listenersCloseAt = Instant.distantFuture
@@ -119,9 +121,9 @@ extension Nodes {
         return all.map(grantsFrom).filter { $0 <= limit && canWin(at: $0) }.min() ?? context.now
     }
 
-    /// Whether any node has been in quarantine since `instant`.
-    func hasHadQuarantine(since instant: Instant, forTTL ttl: Nanoseconds, policy: Policy) -> Bool {
-        all.contains { quarantine(of: $0, forTTL: ttl, at: instant, policy: policy) != nil }
+    /// The start of the latest quarantine that was not over at `instant`; nil if there is none.
+    func quarantineStart(lastingBeyond instant: Instant, forTTL ttl: Nanoseconds, policy: Policy) -> Instant? {
+        all.lazy.compactMap { quarantine(of: $0, forTTL: ttl, at: instant, policy: policy)?.since }.max()
     }
 
     /// Whether another attempt or renewal may begin. It is enough that a quorum of nodes is below the in-flight limit,

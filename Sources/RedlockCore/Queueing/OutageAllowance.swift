@@ -5,8 +5,9 @@
 /// disruption blocks all attempts, the request's deadline is extended. The total extension is at most
 /// ``Policy/quorumWait``, plus 3 s of a quarantine.*
 ///
-/// A service would pile up its requests in a whole quarantine. But a job, and a process that has not yet had a grant,
-/// would rather be late than fail, so they get the whole quarantine.
+/// A service would pile up its requests in a whole quarantine. But a job would rather be late than fail,
+/// and so would a program that is just starting. So a job gets the whole quarantine, and so does every request if the
+/// quarantine began before the client's first grant.
 ///
 /// Each request has its own allowance, so a request that arrives just before the nodes are back does not fail.
 ///

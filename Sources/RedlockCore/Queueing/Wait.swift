@@ -241,7 +241,7 @@ extension Sessions {
     }
 
     private mutating func recordGrant(to index: Int, effects: inout Effects) {
-        hasGranted = true
+        effects.nodes.firstGrantAt = min(effects.nodes.firstGrantAt, effects.now)
         // Spread the renewals over time once this process holds `groupSize` leases. With fewer leases, all renewals can
         // be sent at once without exceeding the initial in-flight limit.
         let groupSize = effects.policy.inFlightLimit.lowerBound

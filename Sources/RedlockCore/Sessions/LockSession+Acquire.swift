@@ -252,9 +252,9 @@ extension LockSession {
     mutating func updateOutageAllowance(_ effects: borrowing Effects) -> Bool {
         let policy = effects.policy
         var allowance = policy.quorumWait
-        if effects.nodes.hasHadQuarantine(since: requestedAt, forTTL: request.ttl, policy: policy) {
-            allowance =
-                allowance + (request.waitsOutQuarantine ? policy.quarantine.forTTL(request.ttl) : policy.reaction)
+        if let start = effects.nodes.quarantineStart(lastingBeyond: requestedAt, forTTL: request.ttl, policy: policy) {
+            let waitsForEnd = request.waitsOutQuarantine || start < effects.nodes.firstGrantAt
+            allowance = allowance + (waitsForEnd ? policy.quarantine.forTTL(request.ttl) : policy.reaction)
         }
         let limit = outageAllowance.limit(for: request, allowance: allowance, at: effects.context)
         let end = effects.nodes.outageEnd(forTTL: request.ttl, limit: limit, at: effects.context)

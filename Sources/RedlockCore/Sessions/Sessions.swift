@@ -9,8 +9,6 @@ struct Sessions: Sendable {
     var backlog = Backlog()
     var counters = FencingCounters()
     var permits = LocalPermits()
-    /// Whether any request has been granted yet; see ``OutageAllowance``.
-    var hasGranted = false
 
     var isHolding: Bool { table.heldCount > 0 }
     var deadline: Instant { min(table.deadlines.first?.deadline ?? .distantFuture, localQueues.deadline) }
@@ -25,7 +23,6 @@ extension Sessions {
     mutating func acquire(_ session: SessionID, request: AcquireRequest, effects: inout Effects) {
         let index = table.begin(session, request: request, at: effects.context)
         guard !effects.batch.isShuttingDown else { return table[index].abandon(.shutDown, effects: &effects) }
-        if !hasGranted { table[index].request.waitsOutQuarantine = true }
         enqueue(index, effects: &effects)
     }
 

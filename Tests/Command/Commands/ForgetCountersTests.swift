@@ -20,7 +20,8 @@ struct ForgetCountersTests {
         #expect(cluster.hasKey("redlock:fencing-low-water-mark"), "a client without a prefix may lock '{app}:r' too")
         cluster.onAll("SET", "{app}redlock:fencing-low-water-mark", "4000000000000000")
         try await cluster.expect(
-            "$RUN --key-prefix '{app}:' --fencing r -- printenv REDLOCK_FENCING_TOKEN", saying: "4000000000000001")
+            "$RUN --quarantine 3s --key-prefix '{app}:' --fencing r -- printenv REDLOCK_FENCING_TOKEN",
+            saying: "4000000000000001")
     }
 
     @Test("The message about a server that hangs names the time that was waited", .slowInCI("it waits for 10 s"))

@@ -222,7 +222,7 @@ struct FindingTests {
         var promoted = healthy { $0.replication["master_replid2"] = "a0" }
         #expect(promoted.findings().first?.risk.contains("36 s after the first client") == true)
         promoted.marker = "04c8f3/a0 1 lost-data 1699999969000"
-        #expect(promoted.findings().first?.risk.contains("up to 5 s") == true)
+        #expect(promoted.findings().first?.risk.contains("for 5 s") == true)
         promoted.marker = "04c8f3/a0 1 lost-data 1600000000000"
         #expect(promoted.codes == [])
     }

@@ -34,9 +34,9 @@ struct AccessTests {
         var didAll = true
         do {
             let lease = try await redlock.acquire("lock:r", ttl: .seconds(30), waitingUpTo: wait)
-            let before = lease.remaining
+            let before = lease.validUntil
             do { try await lease.extend(ttl: .seconds(60)) } catch { didAll = false }
-            didAll = didAll && lease.remaining > before
+            didAll = didAll && lease.validUntil > before
             await lease.release()
         } catch {
             didAll = false

@@ -225,7 +225,7 @@ struct FaultTests {
     @Test("A restarted node is used again, although it no longer knows the script", arguments: Store.available)
     func restart(on store: Store) async throws {
         let nodes = try await startNodes(1, on: store)
-        let redlock = try nodes.client()
+        let (redlock, _) = try nodes.observed { $0.quarantine = .fixed(.seconds(3)) }
         for _ in 1...3 {
             let lease = try await redlock.acquire("resource", ttl: .seconds(30), waitingUpTo: .seconds(60))
             try await lease.extend()

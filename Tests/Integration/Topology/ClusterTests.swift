@@ -207,7 +207,7 @@ struct ClusterTests {
         }
         // The procedure in docs/operations/topologies.md.
         try cluster.owner(of: "{redlock}").command("DEL", "{redlock}redlock:partitions")
-        try await cluster.expect("$RUN -n --partitions \(second) r -- true")
+        try await cluster.expect("$RUN -n --quarantine 3s --partitions \(second) r -- true")
     }
 
     @Test("The first client after a slot has moved waits, however old the new owner is", arguments: [false, true])

@@ -5,11 +5,10 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-/// Restarts four of five initialized nodes in turn while the fifth is down, beside a running job and a client with the
-/// default settings.
+/// Restarts four of five initialized nodes in turn while the fifth is down, beside a running job and a client. The
+/// quorum needs each restarted node, so both have a quarantine of 3 s.
 struct RollingRestart {
     private static let downtime = Duration.seconds(2)
-    /// Longer than the quarantine of 3 s, and much shorter than the recovery of 36 s.
     private static let longestPause = Duration.seconds(15)
 
     let urls: [String]
@@ -20,11 +19,11 @@ struct RollingRestart {
     func run() async throws {
         let job = try Conversation([
             "env", "R=\(Programs.redlock)", "REDLOCK_NODES=\(urls.joined(separator: ","))", "sh", "-c",
-            "exec $R run job -- sh -c 'echo working; read line; echo finished'",
+            "exec $R run --quarantine 3s job -- sh -c 'echo working; read line; echo finished'",
         ])
         await job.skip(to: "working")
         try await stop(4)
-        let redlock = try Redlock(nodes: urls)
+        let redlock = try Redlock(nodes: urls, configuration: .init(quarantine: .fixed(.seconds(3))))
         let requests = Task { try await Self.requestUntilCancelled(redlock) }
         defer { requests.cancel() }
         try await Self.request("before", from: redlock)
@@ -58,7 +57,7 @@ struct RollingRestart {
 @Suite("A rolling restart", .timeLimit(.minutes(3)), .throttled(.servers))
 struct RollingRestartTests {
     /// Slow: four servers are down for 2 s each.
-    @Test("a rolling restart of local servers with one node down stops neither requests nor a job")
+    @Test("with a short quarantine, a rolling restart with one node down stops neither requests nor a job")
     func localServers() async throws {
         let cluster = try await startCluster()
         let nodes = TestNodes(cluster)

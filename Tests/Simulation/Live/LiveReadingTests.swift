@@ -110,7 +110,7 @@ struct LiveReadingTests {
         #expect(verdict(lostAt: 5_000, quarantine: SimulationOptions.automatic) == .violated)
         #expect(verdict(lostAt: 500) == .violated, "before the lock was taken")
         #expect(verdict(lostAt: 6_000) == .violated, "granted in the quarantine")
-        #expect(verdict(lostAt: 5_000, survivors: [0]) == .violated)
+        #expect(verdict(lostAt: 5_000, survivors: [0, 1, 2]) == .violated, "a quorum has the key")
         #expect(verdict(lostAt: 5_000, isPaused: false) == .violated)
     }
 

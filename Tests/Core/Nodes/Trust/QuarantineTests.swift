@@ -111,6 +111,18 @@ struct QuarantineTests {
         }
     }
 
+    @Test("On a new server, a request with a long TTL waits although one with a short TTL has been granted")
+    func firstProgram() {
+        Self.play { script in
+            script[server: 0] = Script.Server(name: "new")
+            let short = script.acquire("short")
+            script.run(for: .seconds(37))
+            let long = script.acquire("long", ttl: .seconds(60))
+            script.run(for: .seconds(30))
+            #expect(script.wasGranted(short) && script.wasGranted(long))
+        }
+    }
+
     @Test("A request waits for the last 8 s of a quarantine", arguments: [(27, false), (28, true)] as [(Int64, Bool)])
     func lastSeconds(age: Int64, isGranted: Bool) {
         Self.play { script in
