@@ -25,9 +25,8 @@ extension Script {
         local kind = want == 'r' and '\(StoredValue.readers)' or '\(StoredValue.permitsPrefix)' .. want
         \(kindHelper)
         local value = readKey(key)
-        -- If the set of holders was evicted, the lock key blocks all requests until it expires.
+        -- If the set of holders was evicted, the lock key blocks all requests until it expires or is repaired.
         local isOurKind = isKind(value, want) and redis.call('ZCARD', holders) > 0
-        local isOtherKind = value and not isOurKind
 
         local function expiryOf(name)
             local expiry = isOurKind and tonumber(redis.call('ZSCORE', holders, name))
@@ -136,7 +135,7 @@ extension Script {
         end
 
         checkMemory(key)
-        if isOtherKind then
+        if value and not isOurKind then
             return refuse('held', redis.call('PTTL', key), ownerOf(value))
         end
         local room = roomFor(want)
@@ -186,7 +185,7 @@ extension Script {
         elseif isRepair then
             checkMemory(key)
         end
-        if isOtherKind or takenPermits()[permit] then
+        if value and not isKind(value, want) or takenPermits()[permit] then
             return -1
         end
         return not isRepair and 0 or addHolder(ttl) or 2

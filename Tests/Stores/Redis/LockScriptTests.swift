@@ -62,6 +62,15 @@ struct LockScriptTests {
         #expect(send(Self.acquire, by: 2, Self.permit).vote == .heldByAnother)
     }
 
+    @Test("A holder restores its permit if only the set of holders was evicted")
+    func repairAfterEviction() {
+        send(Self.acquire, by: 1, Self.permit)
+        server.command("DEL", Self.holders)
+        #expect(send(.extend(milliseconds: 60_000), by: 1, Self.permit) == .missing)
+        #expect(send(.repair(milliseconds: 60_000), by: 1, Self.permit) == .repaired)
+        #expect(send(Self.acquire, by: 2, Self.permit).vote == .heldByAnother)
+    }
+
     @Test("The release of the last live holder leaves no key")
     func lastHolder() {
         expireFirstPermit()
