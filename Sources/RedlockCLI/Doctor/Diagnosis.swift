@@ -34,6 +34,8 @@ struct Diagnosis: Sendable {
             findings.append(own)
         }
         let away = Set(findings.filter(\.costsVote).flatMap(\.nodes))
+        let broken = Set(findings.filter { $0.costsVote && $0.code != .inQuarantine }.flatMap(\.nodes))
+        let quarantined = all.filter { away.contains(reports[$0].node) && !broken.contains(reports[$0].node) }
         var counted: Set<String> = []
         // Give each server one vote. A node that reports no run_id is assumed to be a separate server.
         voters = reports.map { (node: $0.node, server: $0.server?.runID ?? $0.node) }
@@ -46,8 +48,8 @@ struct Diagnosis: Sendable {
                 continue
             }
             findings += SetFindings.quorum(
-                nodes: list.count, voting: list.intersection(votingNodes).count, quorum: Rules.quorum(of: list.count),
-                of: name)
+                nodes: list.count, voting: list.intersection(votingNodes).count,
+                quarantined: list.intersection(quarantined).count, quorum: Rules.quorum(of: list.count), of: name)
         }
         findings += SetFindings.evenNumber(self.lists.last!.count)
         findings += SetFindings.sameHost(reports, quorum: needed)

@@ -61,8 +61,21 @@ enum SetFindings {
 
     /// Reports that the voting nodes do not make a quorum, or that one more node failure would break the quorum.
     ///
-    /// - Parameter list: A phrase for the message, such as " of the old list"; empty if there is only one node list.
-    static func quorum(nodes: Int, voting: Int, quorum: Int, of list: String = "") -> [Finding] {
+    /// - Parameters:
+    ///   - quarantined: The number of nodes that will vote once their quarantine has ended.
+    ///   - list: A phrase for the message, such as " of the old list"; empty if there is only one node list.
+    static func quorum(nodes: Int, voting: Int, quarantined: Int, quorum: Int, of list: String) -> [Finding] {
+        let wait = "Wait until the quarantine ends."
+        if voting < quorum, voting + quarantined >= quorum {
+            return [
+                Finding(
+                    .problem, code: .noQuorum,
+                    seen: nodes == 1
+                        ? "the only node\(list) is in quarantine"
+                        : "only \(voting) of \(nodes) nodes\(list) can vote, with \(quarantined) in quarantine; a quorum is \(quorum)",
+                    risk: "Nobody can acquire a lock. Holders keep theirs.", change: wait)
+            ]
+        }
         if voting < quorum {
             return [
                 Finding(
@@ -90,7 +103,9 @@ enum SetFindings {
                 .warning, code: .noSpare,
                 seen: down > 0 ? "\(down) of \(nodes) nodes\(list) cannot vote" : "both nodes\(list) are needed",
                 risk: "The next failure stops all locks.",
-                change: down > 0 ? "Fix the problems above." : "For higher availability, use three or five nodes.")
+                change: down == 0
+                    ? "For higher availability, use three or five nodes."
+                    : down == quarantined ? wait : "Fix the problems above.")
         ]
     }
 

@@ -81,6 +81,18 @@ struct DiagnosisTests {
         #expect(!diagnosis.votes("node0") && !diagnosis.votes("node1") && diagnosis.votes("node2"))
     }
 
+    @Test(
+        "The doctor advises to wait if only quarantines keep the nodes from a quorum",
+        arguments: [(0, "Wait until the quarantine ends."), (2, "Fix the problems above.")])
+    func quarantined(replicas: Int, advice: String) {
+        let diagnosis = Self.diagnose(3) { index, answers in
+            answers.marker = "ID 1 lost-data 1699999990000"
+            if index < replicas { answers.replication["role"] = "slave" }
+        }
+        #expect(diagnosis.verdict == .noQuorum)
+        #expect(diagnosis.findings.first { $0.code == .noQuorum }?.change == advice)
+    }
+
     @Test("A host whose failure takes the quorum away gets a note")
     func sameHost() {
         #expect(Self.diagnose(5, host: { $0 < 2 ? "one" : "host\($0)" }).findings == [])
