@@ -28,13 +28,13 @@ extension Quarantine {
     var message: String {
         switch reason {
         case .dataLoss(.firstUse), .dataLoss(.declaredEmpty):
-            "the server or the key prefix is new, or has lost all its data. If it is new, run `redlock init` to skip "
-                + "this wait, or for development set `quarantine: .off` (--quarantine off)"
+            "the server or the key prefix is new, or has lost all its data. If no client has ever used it, run "
+                + "`redlock init` to skip this wait. For development, set `quarantine: .off` or `--quarantine off`"
         case .dataLoss(.lostData): "the server may have lost locks in a restart, a failover or a flush"
         case .dataLoss(.restored): "the server was marked as restored from a backup"
         case .eviction:
-            "the server has evicted keys because its memory was full, so it may have lost locks. Free some memory, or "
-                + "set maxmemory-policy to noeviction"
+            "the server has evicted keys because its memory was full, so it may have lost locks. Give it more memory, "
+                + "or move the locks to a server of their own"
         case .clockJumped(let gain):
             "its clock jumped forward by \(gain.millisecondsRoundedUp) ms, so its locks may have expired early"
         }

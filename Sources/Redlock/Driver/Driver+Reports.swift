@@ -179,7 +179,7 @@ extension Driver {
         case .evicts(let node, let policy):
             event = about(.nodeEvicts, node: node)
             event?.reason =
-                "the node evicts keys when its memory is full (\(policy)), and locks pause or are lost when it does; set maxmemory-policy to noeviction"
+                "the node evicts keys when its memory is full (\(policy)), and locks pause or are lost when it does; use a server with maxmemory-policy noeviction"
         case .releaseDropped(let node):
             event = about(.releaseDropped, node: node)
         case .overloaded:

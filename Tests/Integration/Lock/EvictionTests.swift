@@ -48,6 +48,15 @@ struct EvictionTests {
         await redlock.shutdown()
     }
 
+    @Test("A server that has evicted its marker does not look new")
+    func evictedMarker() async throws {
+        let cluster = try await startCache()
+        evict(on: cluster.nodes[0])
+        cluster.nodes[0].command("DEL", "redlock:node")
+        try await cluster.expect("$R init", exits: 69, saying: "in use")
+        #expect(try await Redlock.firstAnswer(of: cluster.urls[0]).contains("has evicted keys"))
+    }
+
     @Test("The quarantine ends, and the marker stays valid for clients that do not count evictions")
     func end() async throws {
         let cluster = try await startCache()

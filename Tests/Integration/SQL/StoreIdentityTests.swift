@@ -36,7 +36,7 @@ struct StoreIdentityTests {
     @Test("A store without a marker is quarantined until `init` has run", arguments: OtherStore.all)
     func withoutMarker(on store: OtherStore) async throws {
         let server = try await store.start(isInitialized: false)
-        #expect(try await Redlock.firstAnswer(of: server.url).contains("If it is new, run `redlock init`"))
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("run `redlock init`"))
         #expect(try await CLI.run(["init", "--node", server.url]).status == .exited(0))
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
     }

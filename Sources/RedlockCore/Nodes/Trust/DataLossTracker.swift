@@ -123,14 +123,14 @@ extension ServerInfo {
     ///
     /// - Parameter wasKnown: Whether this client has used the node before.
     fileprivate func causeOfLoss(wasKnown: Bool) -> DataLossMarker.Cause {
-        guard let marker else { return wasKnown ? .lostData : .firstUse }
+        guard let marker else { return wasKnown || !looksNew ? .lostData : .firstUse }
         return DataLossMarker(marker) == nil ? .restored : .lostData
     }
 
-    /// Whether the server shows no sign of earlier use: it has no marker, or clients may still be waiting for the end
-    /// of its first quarantine.
+    /// Whether the server shows no sign of earlier use: it has no marker and has evicted nothing, or clients may still
+    /// be waiting for the end of its first quarantine.
     package var looksNew: Bool {
-        guard let stored = ownMarker, let clock else { return marker == nil }
+        guard let stored = ownMarker, let clock else { return marker == nil && evictions ?? 0 == 0 }
         return stored.cause == .firstUse && clock < stored.noticedAt + QuarantineLength.automatic.forTTL(.forever)
     }
 }
