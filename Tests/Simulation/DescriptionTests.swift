@@ -243,6 +243,12 @@ struct DescriptionTests {
         #expect(try run.schedule().options.quarantine == seconds * Format.second)
     }
 
+    @Test("the length of the quarantine does not limit the rate of requests")
+    func highRate() throws {
+        let options = try RunDescription(text: "nodes 1\nclients 1\nrate 500/s\nduration 60s").schedule().options
+        #expect(options.workersPerClient == Load.concurrencyLimit)
+    }
+
     @Test("the timeline has a lease across its renewals, no key on a dead node, and the quarantine of a job")
     func timeline() throws {
         var simulation = Simulation(

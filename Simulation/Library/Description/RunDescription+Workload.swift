@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockCore
 
 extension Load {
     static let options = [
@@ -87,12 +88,14 @@ extension RunDescription {
     /// deviations.
     private func workersPerClient(for load: Load, options: SimulationOptions) throws -> Int {
         guard let interval = load.interval else { return 1 }
-        // A process that has not yet had a grant waits for the whole quarantine.
-        let quarantine = options.usualQuarantine
-        let longest = load.wait + load.work.upperBound + options.connectTimeout + quarantine + 3 * options.patience
-        let mean = Double(min(longest, load.end)) / Double(interval)
-        let workers = Int(mean + 5 * mean.squareRoot())
-        guard workers < Load.concurrencyLimit else {
+        func needed(waitingForQuarantine quarantine: Int64) -> Int {
+            let longest = load.wait + load.work.upperBound + options.connectTimeout + quarantine + 3 * options.patience
+            let mean = Double(min(longest, load.end)) / Double(interval)
+            return Int(mean + 5 * mean.squareRoot())
+        }
+        // Only a process without an earlier grant waits for the whole quarantine, so that is no reason to refuse a run.
+        let workers = min(needed(waitingForQuarantine: options.usualQuarantine), Load.concurrencyLimit - 1)
+        guard needed(waitingForQuarantine: QuarantineLength.reaction.count) < Load.concurrencyLimit else {
             throw UsageError(
                 "more than \(Load.concurrencyLimit) requests could be pending at once; lower --rate, --wait or --work")
         }
