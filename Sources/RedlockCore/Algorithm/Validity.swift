@@ -24,12 +24,12 @@ extension Rules {
 
     /// The maximum duration of an attempt: 3 s by default, minus the drift allowance.
     ///
-    /// A node may grant the lock and then lose its data. After ``QuarantineLength/repairDelay``, a holder may add its
+    /// A node may grant the lock and then lose its data. After ``QuarantineLength/attemptLimit``, a holder may add its
     /// key to that node (``Repairs``) and count the node toward its quorum. So the attempt must be decided before then.
     static func longestAttempt(_ settings: Settings) -> Nanoseconds {
         guard settings.quarantines else { return .forever }
-        let delay = settings.quarantineLength.repairDelay
-        return delay - drift(of: delay, partsPerMillion: settings.driftPartsPerMillion)
+        let limit = settings.quarantineLength.attemptLimit
+        return limit - drift(of: limit, partsPerMillion: settings.driftPartsPerMillion)
     }
 
     /// Whether a lease is still valid, and so may be renewed. An expired lease is never renewed, because another client

@@ -287,9 +287,9 @@ extension Engine {
         }
     }
 
-    /// Returns the quarantine that currently keeps the node from granting a lock with this TTL; nil if there is none.
-    package func quarantine(of node: Int, ttl: Nanoseconds = .zero, at now: Instant) -> Quarantine? {
-        nodes.quarantine(of: node, forTTL: ttl, at: now, policy: policy)
+    /// Returns the quarantine that currently keeps the node from granting any lock; nil if there is none.
+    package func quarantine(of node: Int, at now: Instant) -> Quarantine? {
+        nodes.quarantine(of: node, forTTL: .zero, at: now, policy: policy)
     }
 
     /// Returns the current state of the nodes and the locks.

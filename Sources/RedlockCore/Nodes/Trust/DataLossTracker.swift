@@ -61,36 +61,46 @@ struct DataLossTracker: Sendable {
         if isNew, before != nil { changeSeenAt = context.now }
         guard context.policy.quarantines else { return }
 
-        guard let (marker, age) = info.validMarker(context.policy) else {
-            let wasOverwritten = info.marker != nil && info.marker != before?.marker
-            let isNewLoss = isNew || wasOverwritten
-            // Restart the quarantine if this client's data-loss marker is missing. The node has either rejected the
-            // marker or been flushed again, so the keys that holders reclaimed may be missing too.
-            let isProposalMissing = proposedID != nil && !isMarkerDenied
-            if isNewLoss || isProposalMissing {
-                let cause = isNewLoss ? info.causeOfLoss(wasKnown: before != nil) : loss.cause
-                loss = DataLoss(cause: cause, noticedAt: context.now)
-                sharedStart = askedAt
+        if let (marker, age) = info.validMarker(context.policy) {
+            sharedStart = marker.cause == .declaredEmpty ? .distantPast : askedAt - age
+            let stored = DataLoss(cause: marker.cause, noticedAt: context.now - age)
+            if isNew, before != nil {
+                recordChange(storedAs: stored, lastContact: lastContact, at: context.now)
+            } else {
+                merge(stored, isFromAnotherClient: before?.ownMarker == nil && marker.id != proposedID)
             }
+            writeError = nil
+            proposedID = nil
             return
         }
-        writeError = nil
-        sharedStart = marker.cause == .declaredEmpty ? .distantPast : askedAt - age
-        let noticedAt = context.now - age
-        if isNew, before != nil {
-            // The server or its data has changed, so start a quarantine. The data-loss marker normally gives the start
-            // time. But a marker older than `lastContact` describes an earlier loss, so the quarantine then starts now.
-            let start = noticedAt < lastContact ? context.now : noticedAt
-            loss = DataLoss(cause: max(marker.cause, .lostData), noticedAt: start)
-        } else if marker.cause == .declaredEmpty {
+        let wasOverwritten = info.marker != nil && info.marker != before?.marker
+        let isNewLoss = isNew || wasOverwritten
+        // Restart the quarantine if this client's data-loss marker is missing. The node has either rejected the marker
+        // or been flushed again, so the keys that holders reclaimed may be missing too.
+        let isProposalMissing = proposedID != nil && !isMarkerDenied
+        if isNewLoss || isProposalMissing {
+            let cause = isNewLoss ? info.causeOfLoss(wasKnown: before != nil) : loss.cause
+            loss = DataLoss(cause: cause, noticedAt: context.now)
+            sharedStart = askedAt
+        }
+    }
+
+    /// Starts a quarantine because a known server or its data has changed. The data-loss marker normally gives the
+    /// start. But a marker older than `lastContact` describes an earlier loss, so the quarantine then starts now.
+    private mutating func recordChange(storedAs stored: DataLoss, lastContact: Instant, at now: Instant) {
+        let start = stored.noticedAt < lastContact ? now : stored.noticedAt
+        loss = DataLoss(cause: max(stored.cause, .lostData), noticedAt: start)
+    }
+
+    /// Takes in the marker of a server that this client sees for the first time, or that has not changed.
+    private mutating func merge(_ stored: DataLoss, isFromAnotherClient: Bool) {
+        if stored.cause == .declaredEmpty {
             // `redlock init` ends the quarantine of a new server, but not one that follows a loss.
             if loss.cause == .firstUse { loss = DataLoss() }
-        } else if before?.ownMarker == nil, marker.id != proposedID {
-            // Another client stored its data-loss marker first. Merge that marker with this client's own observation:
-            // use the worse cause and the later time.
-            loss = DataLoss(cause: max(marker.cause, loss.cause), noticedAt: max(noticedAt, loss.noticedAt))
+        } else if isFromAnotherClient {
+            // Another client stored its marker first. Use the worse cause and the later time of the two observations.
+            loss = DataLoss(cause: max(stored.cause, loss.cause), noticedAt: max(stored.noticedAt, loss.noticedAt))
         }
-        proposedID = nil
     }
 
     /// Returns the ``DataLossMarker`` to store, if the one that was last seen is invalid or hides a known loss.

@@ -61,7 +61,7 @@ struct NodeTrust: Sendable {
         var ttl = Nanoseconds.zero
         if case .acquire(let milliseconds, _) = content.command.verb {
             ttl = .milliseconds(milliseconds)
-        } else if !content.isOptionalRepair || lossTracker.loss.noticedAt + policy.quarantine.repairDelay <= sentAt {
+        } else if !content.isOptionalRepair || lossTracker.loss.noticedAt + policy.quarantine.attemptLimit <= sentAt {
             return nil
         }
         guard let quarantine = quarantine(forTTL: ttl, at: sentAt, policy: policy) else { return nil }

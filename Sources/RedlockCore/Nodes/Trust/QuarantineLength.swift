@@ -37,9 +37,9 @@ package enum QuarantineLength: Hashable, Sendable {
     /// The quarantine of a request with the default TTL or a shorter one. No client with these settings waits less.
     package var shortest: Nanoseconds { forTTL(.zero) }
 
-    /// The time after a data loss in which no holder adds its key to the node, and so the limit of an attempt; see
+    /// The limit of an attempt, and so the time after a data loss in which no holder adds its key to the node; see
     /// ``Rules/longestAttempt(_:)``. A user whose nodes are slower than that can raise it with the quarantine.
-    package var repairDelay: Nanoseconds { if case .fixed(let length) = self { length } else { Self.reaction } }
+    package var attemptLimit: Nanoseconds { if case .fixed(let length) = self { length } else { Self.reaction } }
 
     /// The time after which a lease with the default TTL has ended, or ``shortest`` if that is longer.
     package var outlastingDefaultTTL: Nanoseconds { max(shortest, Self.automatic.shortest) }
