@@ -3,7 +3,7 @@ package import RedlockCore
 /// Whether a key must be copied to the new nodes when the node list changes. Only long-lived keys need copying: locks
 /// with a long TTL, and keys that are kept until a minimum hold time ends.
 package enum CarryOver: Hashable, Sendable {
-    /// There is nothing to copy. No exclusive lock with a finite TTL lasts until the new nodes are fully trusted.
+    /// There is nothing to copy. No exclusive lock with a finite TTL outlasts the new nodes' quarantine.
     case nothing
     /// A quorum of the new node list already has the key, for the lock's full remaining time.
     case complete(Command)
@@ -60,7 +60,7 @@ package enum CarryOver: Hashable, Sendable {
 
 extension KeyReport {
     /// Whether the key is an exclusive lock with a finite TTL that outlasts a change of the node list. `quarantine` is
-    /// the time until a new node's grants count fully.
+    /// the time until a new node's grants count.
     fileprivate func outlives(_ quarantine: Nanoseconds) -> Bool {
         switch value {
         case .lock: remaining > quarantine && remaining < .forever

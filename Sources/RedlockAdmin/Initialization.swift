@@ -59,7 +59,7 @@ package struct Initialization: Sendable {
             }
         }
         if problems.isEmpty, arePrepared { return notes.append("nodes are already initialized") }
-        problems += used.map { "\($0.address): node is in use; any quarantine will end automatically" }
+        problems += used.map { "\($0.address): node has been used, or has evicted keys; any quarantine ends by itself" }
         problems.append("no node was declared empty")
     }
 

@@ -8,8 +8,8 @@ internal import RedlockCore
 /// shared by all commands in the write.
 ///
 /// If only the marker has changed, the connection is closed, and the next handshake reveals the data loss. A full cache
-/// evicts all the time, and holders must still be able to renew. So after an eviction the connection stays open, and
-/// only the answers that a lost key could explain become errors, until the next probe starts the quarantine.
+/// evicts all the time, and holders must still be able to renew. So this check leaves the connection open after an
+/// eviction, and only the answers that a lost key could explain become errors, until a probe starts the quarantine.
 struct MarkerCheck {
     private static let evicted = Answer.failed(.other, "the server is evicting keys, because its memory is full")
 

@@ -15,8 +15,8 @@ struct DialFailure: Error, Hashable {
 
 /// The timeout of the TCP connect, in milliseconds.
 ///
-/// After a failover, the new primary grants no new locks for a short time (the quarantine). A holder must restore its
-/// lock there within that time, so it must give up on the dead primary quickly.
+/// After a failover, a holder must restore its lock on the new primary before its lease or a short quarantine ends. So
+/// it must give up on the dead primary quickly.
 let tcpConnectTimeout: Int32 = 2_000
 
 #if PostgreSQL || MySQL

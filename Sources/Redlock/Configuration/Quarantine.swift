@@ -9,7 +9,8 @@ extension Redlock.Configuration {
         /// One duration for all TTLs: 1 s to 25 hours.
         ///
         /// With less than the automatic duration, a holder that is paused or cut off while a node loses its key can be
-        /// overlapped. With more, a holder with a TTL above 60 s survives a longer outage.
+        /// overlapped. With more, a holder with a TTL above 60 s survives a longer outage. Any fixed duration also
+        /// replaces the limit of 3 s for an attempt, and turns off the check in ``Redlock/Lease/detach()``.
         case fixed(Duration)
         /// No quarantine. A node that restarts without its data, or a promoted replica, can then grant locks that other
         /// clients still hold. Use this setting in tests, or if the nodes never lose data and never fail over.
@@ -33,8 +34,8 @@ extension Quarantine {
         case .dataLoss(.lostData): "the server may have lost locks in a restart, a failover or a flush"
         case .dataLoss(.restored): "the server was marked as restored from a backup"
         case .eviction:
-            "the server has evicted keys because its memory was full, so it may have lost locks. Give it more memory, "
-                + "or move the locks to a server of their own"
+            "the server may have lost locks, and has evicted keys because its memory was full. If that recurs, give it "
+                + "more memory, or move the locks to a server of their own"
         case .clockJumped(let gain):
             "its clock jumped forward by \(gain.millisecondsRoundedUp) ms, so its locks may have expired early"
         }

@@ -67,7 +67,8 @@ extension Redlock {
             /// for the client's TTL. See ``Configuration/quarantine``.
             public static let nodeQuarantined = Kind(rawValue: "nodeQuarantined")
             /// A node needs an operator: it evicts keys or expires them early, is listed twice, or denies a permission,
-            /// or its credentials could not be refreshed. Locking continues. Run `redlock doctor`.
+            /// or its credentials could not be refreshed. Locking continues, except after an eviction. Run
+            /// `redlock doctor`.
             public static let nodeMisconfigured = Kind(rawValue: "nodeMisconfigured")
         }
 

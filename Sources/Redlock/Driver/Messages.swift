@@ -36,7 +36,7 @@ extension Refusal {
         case .unavailable where votes.allSatisfy { $0 == .failed(.overloaded) }: Self.overload
         case .unavailable: votes.summary
         case .denied: "access denied; check the URL and the permissions"
-        case .expired: "the attempt took longer than the TTL or the quarantine allows"
+        case .expired: "the attempt exceeded the TTL or its time limit (3 s by default)"
         case .cancelled: "the task was cancelled"
         case .shutDown: Loss.Reason.shutDown.message
         }

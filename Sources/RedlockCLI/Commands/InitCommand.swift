@@ -13,9 +13,9 @@ enum InitCommand {
         options: NodeOptions.options + [.init("dry-run", help: "change nothing; print the SQL")],
         notes: """
             Marks the nodes as new, so that they skip the quarantine, and waiting clients
-            go on. Refuses if any node has been used, or a client has noticed a loss of
-            data. Never run this after data loss. On SQL servers, also creates the table,
-            or safely repairs a table that was emptied.
+            go on. Refuses if any node has been used or has evicted keys, or a client has
+            noticed a loss of data. Never run this after data loss. On SQL servers, also
+            creates the table, or safely repairs a table that was emptied.
             exit: 0 done, 69 a node is in use or was not initialized, 64 wrong arguments
             example: redlock init --node redis://a --node redis://b --node redis://c
             """,

@@ -66,9 +66,9 @@ extension NodeFindings {
                         ? "The node grants no new locks for \(left). Holders keep their locks."
                         : "The node grants no new locks for \(left) after the first client has connected. Running the doctor does not start the quarantine.",
                     change: isNew
-                        ? "If all nodes are new, run `redlock init`. Otherwise the quarantine ends by itself."
+                        ? "If no client has ever used the nodes, run `redlock init`. Otherwise the quarantine ends by itself."
                         : server.hasMarker
-                            ? "Nothing. The quarantine ends by itself."
+                            ? "Nothing. The quarantine ends by itself, unless the server keeps evicting keys."
                             : "To begin the quarantine now, take any lock on these nodes: redlock run any -- true",
                     costsVote: server.hasMarker))
         }

@@ -66,7 +66,7 @@ struct RunOptions: Sendable {
             Option(
                 "grace", value: .text("TIME"),
                 help:
-                    "longest time from SIGTERM to SIGKILL after the lock is lost (a tenth of --ttl or --max-hold, whichever is shorter; at most 6s)"
+                    "longest time from SIGTERM to SIGKILL after the lock is lost (a tenth of --ttl or --max-hold, whichever is shorter, up to 6s by default)"
             ),
             Option("signal-all", help: "forward SIGTERM and SIGINT to all descendants"),
             Option("release-at-exit", help: "release when COMMAND exits, even if descendants remain"),

@@ -212,7 +212,7 @@ extension Node {
             if isDeposed {
                 send(Command(marker: DataLossMarker.deposed.description, insteadOf: seen.marker), into: &batch)
             }
-            let reason = "the address now points to a different server or data set"
+            let reason = "the server was replaced, or has lost or evicted keys"
             return disconnect(reason: reason, kind: .unreachable, discardUnsent: !isDeposed, into: &batch)
         }
         guard dial.startedAt < replaceableFrom(batch.policy) else {

@@ -17,7 +17,7 @@ struct InitTests {
         let run = "$R run -n --node-timeout 10s r -- true"
         try await cluster.expect("$R init && $R init && \(run)", saying: "declared empty")
         try await RedisNode(server: cluster.nodes[0]).restart()
-        try await cluster.expect("$R init", exits: 69, saying: "node is in use", "no node was declared empty")
+        try await cluster.expect("$R init", exits: 69, saying: "node has been used", "no node was declared empty")
         #expect(cluster.values(of: "redlock:node")[0] == nil)
     }
 
@@ -41,7 +41,7 @@ struct InitTests {
         try await eventually("the marker is stored") { cluster.hasKey("redlock:node") }
         job.process.signal(SIGCONT)
         try await eventually("the key is back") { cluster.hasKey("r") }
-        try await cluster.expect("$R init", exits: 69, saying: "node is in use")
+        try await cluster.expect("$R init", exits: 69, saying: "node has been used")
         job.write("finish")
         await job.expect(exit: 0)
     }
@@ -66,7 +66,7 @@ struct InitTests {
         try await cluster.restart()
         try await eventually("the client has noticed") { cluster.hasKey("app:redlock:node") }
         let error = await #expect(throws: RedlockError.self) { try await redlock.initializeNodes() }
-        #expect(error?.code == .unavailable && error?.message.contains("node is in use") == true)
+        #expect(error?.code == .unavailable && error?.message.contains("node has been used") == true)
         await redlock.shutdown()
     }
 }

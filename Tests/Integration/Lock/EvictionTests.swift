@@ -53,7 +53,7 @@ struct EvictionTests {
         let cluster = try await startCache()
         evict(on: cluster.nodes[0])
         cluster.nodes[0].command("DEL", "redlock:node")
-        try await cluster.expect("$R init", exits: 69, saying: "in use")
+        try await cluster.expect("$R init", exits: 69, saying: "evicted keys")
         #expect(try await Redlock.firstAnswer(of: cluster.urls[0]).contains("has evicted keys"))
     }
 
