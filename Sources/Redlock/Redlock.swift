@@ -397,12 +397,13 @@ extension Redlock {
     ///
     /// The function waits until all leases have ended. It then waits up to 3 s for the nodes to confirm the releases.
     /// Retries can add 5 s for a release (13 s on SQL and etcd), or one TTL for storing a run's success or a minimum
-    /// hold. A call from inside a body only starts the shutdown, and returns at once.
+    /// hold. A call from a running body, or from a task that the body has started, only starts the shutdown and returns
+    /// at once, because the body may be waiting for it. A detached task waits as any other caller does.
     ///
     /// If you never call this function, the client shuts down in the background once it and its leases are deallocated.
     public func shutdown() async {
         for driver in drivers { driver.post(.shutdown(nil)) }
-        guard !HeldLeases.ofThisTask.contains(where: { $0.redlock === self }) else { return }
+        guard !HeldLeases.ofEnclosingBodies.contains(where: { $0.redlock === self }) else { return }
         for driver in drivers { await Suspension.wait(on: driver.time) { driver.post(.shutdown($0)) } }
     }
 }

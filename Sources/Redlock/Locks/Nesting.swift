@@ -12,12 +12,20 @@ struct HeldLeases: Sendable {
     /// reuse the address.
     private let task: Locked<Int?>
     private let leases: [Lease]
+    /// The leases of the bodies from which this task descends, even through other tasks.
+    private let enclosing: [Lease]
 
     private static var currentTask: Int? { unsafe withUnsafeCurrentTask { unsafe $0?.hashValue } }
 
     static var ofThisTask: [Lease] {
         guard let inherited, inherited.task.withLock({ $0 }) == currentTask else { return [] }
         return inherited.leases.filter { !$0.state.releaseBegun }
+    }
+
+    /// The leases of the bodies that are still running, and in which the current task runs or was started.
+    static var ofEnclosingBodies: [Lease] {
+        guard let inherited else { return [] }
+        return (inherited.enclosing + inherited.leases).filter { !$0.state.withLock { $0.hasBodyEnded } }
     }
 
     /// Returns the current task's lease from `redlock` that has at least one resource in common with `resource`; nil if
@@ -30,7 +38,7 @@ struct HeldLeases: Sendable {
     static func holding<Value>(
         _ leases: [Lease], isolation: isolated (any Actor)?, _ body: () async throws -> Value
     ) async throws -> Value {
-        let held = HeldLeases(task: Locked(currentTask), leases: leases)
+        let held = HeldLeases(task: Locked(currentTask), leases: leases, enclosing: ofEnclosingBodies)
         defer { held.task.withLock { $0 = nil } }
         return try await $inherited.withValue(held) {
             // Capture `isolation`, or this closure and `body` would run off the caller's actor. The compiler does

@@ -97,6 +97,39 @@ struct ServiceTests {
         for await event in events { #expect(event.kind != .lost) }
     }
 
+    @Test("a shutdown from a task that the body awaits returns at once", arguments: ["group", "task", "other client"])
+    func shutdownFromChild(kind: String) async throws {
+        let other = try Redlock(nodes: nodes)
+        try await redlock.withLock("a", waitingUpTo: .zero) { [redlock] _ in
+            switch kind {
+            case "group": await withTaskGroup { $0.addTask { await redlock.shutdown() } }
+            case "task": await Task { await redlock.shutdown() }.value
+            default:
+                try await Task { try await other.withLock("b", waitingUpTo: .zero) { _ in await redlock.shutdown() } }
+                    .value
+            }
+            #expect(nodes.isHeld("a"))
+        }
+        #expect(!nodes.isHeld("a"))
+    }
+
+    @Test("a task that has outlived its body waits for the shutdown")
+    func shutdownAfterBody() async throws {
+        let (signals, signal) = AsyncStream.makeStream(of: Void.self)
+        let task = try await redlock.withLock("a", waitingUpTo: .zero) { [redlock, nodes] _ in
+            Task {
+                for await _ in signals {}
+                await redlock.shutdown()
+                return nodes.isHeld("b")
+            }
+        }
+        let lease = try await redlock.acquire("b", waitingUpTo: .zero)
+        signal.finish()
+        await lease.waitForLoss()
+        await lease.release()
+        #expect(await !task.value)
+    }
+
     @Test("withLock returns the value of a body that finishes during a shutdown")
     func finishedWork() async throws {
         let value = try await redlock.withLock("a", waitingUpTo: .zero) { lease in
