@@ -146,7 +146,7 @@ package struct JobMachine: Sendable {
         case .tooLate:
             record.pendingFrom = record.pendingFrom ?? times.last
             skipped = record.skipRuns(before: times.next)
-        case .done, .backingOff, .gaveUp: break
+        case .done, .backingOff, .gaveUp, .otherTimeZone: break
         }
     }
 

@@ -45,7 +45,8 @@ extension RunAttempt {
     fileprivate var json: JSON {
         .record([
             "run": .string(run.name), "due": run.times.map { .number($0.last) },
-            "next": run.times.map { .number($0.next) }, "attempt": JSON(number), "holder": .string(holder.name),
+            "next": run.times.map { .number($0.next) }, "utc_offset": run.utcOffset.map(JSON.number),
+            "attempt": JSON(number), "holder": .string(holder.name),
             "lease": .string(holder.lease), "started": .number(startedAt), "ended": endedAt.map(JSON.number),
             "outcome": outcome?.json, "last_allowed": .bool(isLastAllowed),
         ])
@@ -56,8 +57,10 @@ extension RunAttempt {
             let holder = json.string("holder"), let lease = json.string("lease")
         else { return nil }
         let times = json.count("due").flatMap { due in json.count("next").map { DueTimes(last: due, next: $0) } }
+        let offset: Int64? = if case .number(let seconds) = json["utc_offset"] { seconds } else { nil }
         self.init(
-            run: Run(name: name, times: times), number: Int(number), holder: Holder(name: holder, lease: lease),
+            run: Run(name: name, times: times, utcOffset: offset), number: Int(number),
+            holder: Holder(name: holder, lease: lease),
             startedAt: startedAt, outcome: json["outcome"].map(Outcome.init), endedAt: json.count("ended"),
             isLastAllowed: json["last_allowed"] == .bool(true))
     }

@@ -6,10 +6,14 @@ package struct Run: Hashable, Sendable {
     package let name: String
     /// The due times of this run and of the next run; nil if the job has no schedule.
     package let times: DueTimes?
+    /// The seconds by which the schedule's time zone is ahead of UTC at the due time; nil if the schedule has no zone,
+    /// and in records of version 0.1.
+    package let utcOffset: Int64?
 
-    package init(name: String, times: DueTimes? = nil) {
+    package init(name: String, times: DueTimes? = nil, utcOffset: Int64? = nil) {
         self.name = name
         self.times = times
+        self.utcOffset = utcOffset
     }
 }
 

@@ -25,6 +25,8 @@ package struct RunRequest: Sendable {
     /// The time at which this process started scheduling the job; nil if the process was started for this one run, for
     /// example by cron.
     package var scheduledSince: Int64?
+    /// Whether a stored run shows that other processes follow this schedule in another time zone.
+    package var isOfOtherTimeZone: @Sendable (Run) -> Bool = { _ in false }
     package var retryMode = RetryMode.oneAttempt
     /// The number of waits for the lock in a row after which no other process was found working on the run.
     var checksWithoutAttempt: Int64 = 0
@@ -59,6 +61,8 @@ package struct RunRequest: Sendable {
         case tooLate
         /// The run was due before the job was first deployed with this schedule, or it has been skipped.
         case notPending
+        /// The job's latest run was scheduled in another time zone, so the two processes would each run the job.
+        case otherTimeZone(Run)
     }
 
     /// The TTL of the run's key; nil for no expiry. For a scheduled run, the TTL is at least the time between this run
@@ -72,6 +76,8 @@ package struct RunRequest: Sendable {
     ///
     /// - Parameter previous: The previous attempt at this run, which has ended; nil if there was none.
     func decide(after previous: RunAttempt?, in record: JobRecord, at now: Int64) -> Decision {
+        // Refuse a rerun too, because its record would make all other processes refuse.
+        if let latest = record.latest?.run, isOfOtherTimeZone(latest) { return .decline(.otherTimeZone(latest)) }
         guard !isRerun else { return .begin(attempt: (previous?.number ?? 0) + 1) }
         for case let attempt? in [previous, record.lastSuccess] where attempt.isSuccess(of: run) {
             return .decline(.done(attempt))

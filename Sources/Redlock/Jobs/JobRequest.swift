@@ -47,6 +47,7 @@ package struct JobRequest: Sendable {
             run.run, attempts: policy.attempts, retryDelay: policy.retryDelay.millisecondsRoundedUp,
             retention: retention?.millisecondsRoundedUp)
         rules.isRerun = isRerun
+        if let schedule = run.timetable { rules.isOfOtherTimeZone = { schedule.conflicts(withZoneOf: $0) } }
         rules.startingDeadline = policy.startingDeadline?.millisecondsRoundedUp
     }
 

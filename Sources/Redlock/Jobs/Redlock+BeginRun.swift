@@ -61,6 +61,9 @@ extension Redlock {
                 throw error
             }
             if case .declined = start { await lease.release() }
+            if case .declined(.otherTimeZone(let run)) = start {
+                throw RedlockError(otherTimeZoneOf: run, of: request.resource)
+            }
             if let start {
                 let hasGivenUp = if case .declined(.tooLate) = start { true } else { request.run != wanted.run }
                 if hasGivenUp, wanted.isResponsible, await success(of: wanted) == nil {
@@ -95,6 +98,13 @@ extension Redlock {
 }
 
 extension RedlockError {
+    fileprivate init(otherTimeZoneOf run: Run, of resource: Resource) {
+        let message =
+            "the job's last run, \(run.name.excerpt()), was scheduled in another time zone than this machine's, so the "
+            + "job could run twice. Give the schedule one zone on all machines, with `--time-zone` or `timeZone:`"
+        self.init(.invalidArgument, message, resource: resource)
+    }
+
     /// Creates the error for a run that has no attempts left.
     ///
     /// - Parameters:

@@ -24,8 +24,8 @@ extension Redlock {
         /// - Parameters:
         ///   - expression: The cron expression. It may begin with `CRON_TZ=ZONE` or `TZ=ZONE`, instead of `timeZone`.
         ///   - timeZone: A name such as `Europe/Berlin`, which needs the package tzdata, or `UTC`. By default, the zone
-        ///     comes from the variable `CRON_TZ`, or else `TZ`, or else the machine's zone. All processes must use the
-        ///     same zone.
+        ///     comes from the variable `CRON_TZ`, or else `TZ`, or else the machine's zone. A job whose last run was
+        ///     scheduled in another zone than that default throws `invalidArgument`, because it could run twice.
         /// - Throws: ``RedlockError`` with the code `invalidArgument` if the expression is invalid or never due, or its
         ///   time zone is unknown.
         public static func cron(_ expression: String, timeZone: String? = nil) throws(RedlockError) -> Schedule {

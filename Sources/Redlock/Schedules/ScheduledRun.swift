@@ -4,6 +4,8 @@ extension Redlock {
     /// One run of a schedule, from ``Schedule/dueRun(on:)``. All processes derive the same run from the same due time.
     public struct ScheduledRun: Sendable {
         let run: Run
+        /// The schedule from which the run was derived, if any.
+        private(set) var timetable: Timetable?
 
         /// The name of the run: its due time in UTC, such as `2026-12-01T03:00Z`.
         public var name: String { run.name }
@@ -15,7 +17,10 @@ extension Redlock {
 
         package init(_ run: Run) { self.run = run }
 
-        init(_ times: DueTimes) { run = Run(name: Self.name(at: times.last), times: times) }
+        init(_ times: DueTimes, of timetable: Timetable) {
+            run = Run(name: Self.name(at: times.last), times: times, utcOffset: timetable.utcOffset(at: times.last))
+            self.timetable = timetable
+        }
 
         /// Formats milliseconds since 1970 as `2026-12-01T03:00Z`. Seconds are included only if they are not zero.
         package static func name(at milliseconds: Int64) -> String {

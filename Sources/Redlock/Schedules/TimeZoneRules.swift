@@ -10,6 +10,8 @@ package struct TimeZoneRules: Sendable {
 
     /// The name of the zone, as shown in messages.
     package let name: String
+    /// Whether the zone comes from the environment or the machine, and so may differ between processes.
+    let isLocal: Bool
     /// The changes of the zone's offset, oldest first. Times are seconds since 1970, and offsets are seconds ahead of
     /// UTC.
     private var transitions: [(time: Int64, offset: Int64)] = []
@@ -22,6 +24,7 @@ package struct TimeZoneRules: Sendable {
     ///   does.
     /// - Throws: ``RedlockError`` with the code `invalidArgument` if there is no such zone.
     init(named given: String?) throws(RedlockError) {
+        isLocal = given == nil
         let cronZone = environmentVariable("CRON_TZ").flatMap { $0.isEmpty ? nil : $0 }
         guard let zone = (given ?? cronZone ?? environmentVariable("TZ"))?.trimmingPrefix(":") else {
             // If /etc/localtime is missing, the zone is UTC.

@@ -65,14 +65,30 @@ package enum Timetable: Sendable {
     }
 
     /// Returns the latest run that is due at or before `now`.
-    func run(at now: Int64) throws(RedlockError) -> ScheduledRun { ScheduledRun(try times(at: now)) }
+    func run(at now: Int64) throws(RedlockError) -> ScheduledRun { ScheduledRun(try times(at: now), of: self) }
 
     /// Returns the run for a process that an external scheduler, such as cron, started at `now`. Usually that is the
     /// run that last became due. If the next run is almost due, it is returned instead, because the scheduler's clock
     /// may be slightly ahead.
     package func run(startedAt now: Int64) throws(RedlockError) -> ScheduledRun {
         let times = try times(at: now)
-        return times.startsEarly(at: now) ? try run(at: times.next) : ScheduledRun(times)
+        return times.startsEarly(at: now) ? try run(at: times.next) : ScheduledRun(times, of: self)
+    }
+
+    /// The seconds by which the time zone is ahead of UTC at `time`; nil if the timetable has no zone.
+    func utcOffset(at time: Int64) -> Int64? {
+        if case .cron(_, let zone) = self { zone.offset(at: time / 1_000) } else { nil }
+    }
+
+    /// Whether this timetable is in the local time zone, and a stored run was scheduled in another one. The two
+    /// processes would then give one run two names, and each would perform it.
+    ///
+    /// The offsets are compared at the same instant, so daylight saving time and a zone's aliases make no difference.
+    /// Another offset is harmless if it gives the same due times, as for a job that runs every five minutes.
+    func conflicts(withZoneOf stored: Run) -> Bool {
+        guard case .cron(_, let zone) = self, zone.isLocal, let offset = stored.utcOffset, let due = stored.times
+        else { return false }
+        return utcOffset(at: due.last) != offset && (try? times(at: due.last)) != due
     }
 
     private func times(at now: Int64) throws(RedlockError) -> DueTimes {

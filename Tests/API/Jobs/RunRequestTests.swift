@@ -39,6 +39,15 @@ struct RunRequestTests {
         #expect(request.decide(after: nil, in: JobRecord(), at: 1) == .decline(.notPending))
     }
 
+    @Test("The record keeps the offset of the schedule's zone, and opens without one", arguments: [nil, -18_000])
+    func storedOffset(offset: Int64?) {
+        var record = JobRecord()
+        record.version = 1
+        record.add(failure(of: Run(name: "a", times: DueTimes(last: 0, next: 1), utcOffset: offset), at: 0))
+        let value = record.value(under: [])
+        #expect(JobRecord(value) == record && value.text.contains("utc_offset") == (offset != nil))
+    }
+
     @Test("A stored record has a version, and no time that could overflow")
     func foreignRecord() throws {
         #expect(JobRecord(VersionedValue(version: 0, text: "{}")) == nil)

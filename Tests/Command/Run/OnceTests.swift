@@ -110,6 +110,21 @@ struct OnceTests {
             saying: "T18:00Z UTC0")
     }
 
+    @Test("A machine in another time zone refuses the job, unless the due times agree or the schedule has its own zone")
+    func twoZones() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let daily = "$RUN --once-ok --schedule '0 3 * * *'"
+        try await cluster.expect("TZ=CET-1 \(daily) r -- true && TZ=WAT-1 \(daily) r -- true")
+        for options in ["", "--rerun"] {
+            try await cluster.expect(
+                "TZ=UTC \(daily) \(options) r -- true", exits: 64, saying: "another time zone", "--time-zone")
+        }
+        #expect(!cluster.hasKey("r"))
+        try await cluster.expect("TZ=CET-1 \(daily) --time-zone UTC r -- true && TZ=UTC \(daily) --rerun r -- true")
+        let hourly = "$RUN --rerun --schedule @hourly s -- true"
+        try await cluster.expect("TZ=CET-1 \(hourly) && TZ=UTC \(hourly)")
+    }
+
     @Test("A running job blocks other runs and manual starts, and a named run that is under way is not done")
     func oneAtATime() async throws {
         let cluster = try await startCluster(nodes: 1)
