@@ -19,8 +19,10 @@ enum TicketCommands {
             If a step outlasts the ttl, another client can acquire the lock. Prefer `run`.
             A ttl above 60s needs nodes that keep the key on disk and do not evict it.
             exit: as `redlock run`; 74 if the ticket cannot be written. example:
-              ticket=$(redlock acquire deploy) && ./deploy &&
-                redlock release "$ticket"
+              ticket=$(redlock acquire deploy) || exit
+              trap 'redlock release "$ticket" || exit $?' EXIT
+              trap 'exit 1' HUP INT TERM
+              ./deploy
             """,
         run: { try await acquire($0) })
 

@@ -64,6 +64,28 @@ struct PastedJobTests {
         for pod in [first, second] { await pod.expect(end: .signalled(SIGTERM)) }
     }
 
+    @Test(
+        "The pipeline with a ticket reports a failed step or a signal, and leaves no lock", arguments: ["sh", "bash"],
+        [
+            ("true", 0), ("exit 3", 3), ("kill $PPID; $R status deploy && echo held", 1),
+            ("redis-cli -u $REDLOCK_NODES del deploy", 76),
+        ] as [(String, Int32)])
+    func pipeline(shell: String, step: (script: String, exitCode: Int32)) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let folder = try TemporaryFolder()
+        let page = TextFile.lines(of: "docs/guides/jobs.md")
+        let recipe = page.drop { !$0.contains("ticket=$(redlock acquire") }.prefix { !$0.isEmpty }
+        try folder.write(recipe.joined(separator: "\n"), to: "pipeline")
+        try folder.write("#!/bin/sh\n\(step.script)\n", to: "migrate")
+        try folder.write("#!/bin/sh\necho deployed\n", to: "deploy")
+        let lines = try await cluster.expect(
+            "cd \(folder.path); chmod +x migrate deploy; PATH=${R%/*}:$PATH REDLOCK_NODE_TIMEOUT=10s \(shell) pipeline",
+            exits: step.exitCode)
+        #expect(lines.contains("deployed") == (step.exitCode == 0) && !cluster.hasKey("deploy"))
+        #expect(lines.contains("held") == step.script.contains("held"), "the lock lasts until the step ends")
+        withExtendedLifetime(folder) {}
+    }
+
     @Test("The check for a leader fails unless the lock is held")
     func noLeader() async throws {
         let cluster = try await startCluster(nodes: 1)
