@@ -30,7 +30,11 @@ struct AccessTests {
     private func works(
         _ cluster: LocalCluster, _ urls: [String], fencing: Bool = false, wait: Duration = .seconds(10)
     ) async throws -> Bool {
-        let (redlock, events) = try Redlock.observed(urls) { $0.fencing = fencing }
+        let (redlock, events) = try Redlock.observed(urls) {
+            $0.fencing = fencing
+            // A user who cannot read the data-loss marker waits for a whole quarantine.
+            $0.quarantine = .fixed(.seconds(3))
+        }
         var didAll = true
         do {
             let lease = try await redlock.acquire("lock:r", ttl: .seconds(30), waitingUpTo: wait)

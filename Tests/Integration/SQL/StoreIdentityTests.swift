@@ -29,7 +29,7 @@ struct StoreIdentityTests {
     func besideUsedNode(on store: OtherStore) async throws {
         let used = try await startCluster(nodes: 1)
         let server = try await store.start(isInitialized: false)
-        try await used.expect("$R init --node '\(used.urls[0])' --node '\(server.url)'", exits: 69, saying: "in use")
+        try await used.expect("$R init --node '\(used.urls[0])' --node '\(server.url)'", exits: 69, saying: "been used")
         #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
     }
 
