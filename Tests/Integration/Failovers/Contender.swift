@@ -14,7 +14,7 @@ final class Contender: Sendable {
         case connected
         /// It has found the lock held.
         case waiting
-        case holding(token: Int64?)
+        case holding
         /// Its work was told to stop, but the process has not ended yet.
         case stopped
         case ended(ChildProcess.Status)
@@ -24,7 +24,7 @@ final class Contender: Sendable {
 
     let role: String
     private let conversation: Conversation
-    private let progress = Locked((state: State.starting, messages: [String]()))
+    private let progress = Locked((state: State.starting, token: Int64?.none, messages: [String]()))
 
     /// Starts the process.
     ///
@@ -47,7 +47,9 @@ final class Contender: Sendable {
                     switch line.split(separator: " ").first {
                     case "connected": progress.state = .connected
                     case "waiting" where progress.state == .connected: progress.state = .waiting
-                    case "held": progress.state = .holding(token: Int64(line.dropFirst("held ".count)))
+                    case "held":
+                        progress.state = .holding
+                        progress.token = Int64(line.dropFirst("held ".count))
                     case "stopped": progress.state = .stopped
                     default: progress.messages.append(line)
                     }
@@ -61,10 +63,10 @@ final class Contender: Sendable {
     deinit { if !hasEnded { conversation.process.signal(SIGKILL) } }
 
     var state: State { progress.withLock { $0.state } }
-    var isHolding: Bool { if case .holding = state { true } else { false } }
+    var isHolding: Bool { state == .holding }
     var hasEnded: Bool { if case .ended = state { true } else { false } }
     var hasStopped: Bool { state == .stopped || hasEnded }
-    var token: Int64? { if case .holding(let token) = state { token } else { nil } }
+    var token: Int64? { progress.withLock { $0.token } }
 
     /// The state and the last messages, for the report of a failure.
     var report: String { progress.withLock { "\(role) is \($0.state) \($0.messages.suffix(3))" } }

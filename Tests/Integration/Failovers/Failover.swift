@@ -221,7 +221,7 @@ extension Failover {
             waiting.removeAll { $0 === holder }
             try check(
                 !isFenced || token ?? .max < holder.token ?? .min,
-                else: "the token has not risen above \(token as Any): \(holder.report)")
+                else: "the token has not risen from \(token as Any) to \(holder.token as Any): \(holder.report)")
         }
     }
 }
