@@ -1,5 +1,5 @@
 #define _GNU_SOURCE
-#include "CRedlockProcess.h"
+#include "watchdog.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -45,7 +45,13 @@ static void execute(char *const *arguments, char *const *environment) {
 
 // Runs in the forked child: sets it up and executes the program. Returns an errno value on failure. Uses only calls
 // that are safe after fork, because other threads may have held any lock.
-static int become(const struct cprocess_start *how, pid_t parent) {
+static int become(const struct cprocess_start *how, pid_t parent, int report) {
+    if (how->watchdog != NULL) {
+        pid_t watchdog = getpid();
+        int problem = cprocess_watchdog_fork(how->watchdog, parent, report);
+        if (problem != 0) return problem;
+        parent = watchdog;
+    }
     if (how->own_session ? setsid() < 0 : setpgid(0, 0) < 0) return errno;
 #ifdef __linux__
     if (how->death_signal != 0) {
@@ -90,7 +96,7 @@ int cprocess_start(const struct cprocess_start *how, pid_t *id) {
     pid_t parent = getpid();
     pid_t child = fork_with_pipe(report);
     if (child == 0) {
-        int problem = become(how, parent);
+        int problem = become(how, parent, report[1]);
         while (write(report[1], &problem, sizeof problem) < 0 && errno == EINTR) {}
         _exit(127);
     }

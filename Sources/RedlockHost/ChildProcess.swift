@@ -65,7 +65,16 @@ package final class ChildProcess: Sendable {
         case unknown
     }
 
-    package init(_ arguments: [[UInt8]], conditions: Conditions) throws(SpawnError) {
+    init(id: pid_t) { self.id = id }
+
+    package convenience init(_ arguments: [[UInt8]], conditions: Conditions) throws(SpawnError) {
+        self.init(id: try unsafe Self.start(arguments, conditions: conditions, watchdog: nil))
+    }
+
+    /// Starts the program, and returns the ID of the new child: the program's process, or its watchdog.
+    static func start(
+        _ arguments: [[UInt8]], conditions: Conditions, watchdog: OpaquePointer?
+    ) throws(SpawnError) -> pid_t {
         let words = unsafe CStrings(arguments)
         let variables = unsafe CStrings(Self.environment(conditions))
         defer {
@@ -79,11 +88,12 @@ package final class ChildProcess: Sendable {
                 arguments: words.pointers, environment: variables.pointers, descriptors: streams,
                 withheld: withheld.baseAddress, own_session: conditions.family == .ownSession ? 1 : 0,
                 mask: conditions.signals.blocked, ignored: conditions.signals.ignored,
-                defaults: conditions.signals.defaults, death_signal: conditions.deathSignal ?? 0)
+                defaults: conditions.signals.defaults, death_signal: conditions.deathSignal ?? 0,
+                watchdog: watchdog)
             return unsafe cprocess_start(&how, &id)
         }
         guard status == 0 else { throw SpawnError(program: arguments[0], number: status) }
-        self.id = id
+        return id
     }
 
     /// Starts a program, by default in a new Unix session.
@@ -193,7 +203,7 @@ extension ChildProcess {
     }
 
     /// Decodes a `waitpid` status like the C macros (`WIFEXITED` and others), which Swift cannot call.
-    private static func status(_ raw: Int32) -> Status {
+    static func status(_ raw: Int32) -> Status {
         if raw & 0xff == 0x7f { return .stopped((raw >> 8) & 0xff) }
         return raw & 0x7f == 0 ? .exited((raw >> 8) & 0xff) : .signalled(raw & 0x7f)
     }

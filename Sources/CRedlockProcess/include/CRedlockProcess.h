@@ -24,6 +24,29 @@ struct cprocess_words cprocess_words(void);
 // stream from this process, even if the stream is closed.
 enum { cprocess_nothing = -1, cprocess_unchanged = -2 };
 
+// The memory that a watchdog process shares with its owner, the process that starts it. See Watchdog.swift.
+struct cprocess_watchdog;
+#define CPROCESS_WATCHDOG_NAME "lock-watchdog"
+
+// The status of a command that has neither exited nor stopped.
+enum { cprocess_running = -1 };
+
+struct cprocess_watchdog_report {
+    pid_t command;
+    int status;         // the command's status from waitpid, or cprocess_running
+    unsigned sequence;  // rises before and after the watchdog reaps children, as in a seqlock
+    bool has_expired;   // the deadline has passed, so the watchdog kills all descendants
+    bool is_finished;   // no descendant is left, so the watchdog exits
+};
+
+// Returns NULL and sets errno on failure.
+struct cprocess_watchdog *cprocess_watchdog_create(void);
+void cprocess_watchdog_destroy(struct cprocess_watchdog *shared);
+void cprocess_watchdog_set_deadline(struct cprocess_watchdog *shared, long nanoseconds_from_now);
+struct cprocess_watchdog_report cprocess_watchdog_report(const struct cprocess_watchdog *shared);
+// Resets the reported status to cprocess_running, unless it has changed from `status` meanwhile.
+void cprocess_watchdog_acknowledge_stop(struct cprocess_watchdog *shared, int status);
+
 struct cprocess_start {
     char *const *arguments;    // NULL-terminated; the first is the program, looked up in PATH as in a shell
     char *const *environment;  // NULL-terminated
@@ -34,6 +57,7 @@ struct cprocess_start {
     sigset_t ignored;          // signals that are initially ignored in the child
     sigset_t defaults;         // signals that are reset to the default action in the child
     int death_signal;          // sent to the child when the thread that started it exits; 0 for none. Linux only
+    struct cprocess_watchdog *watchdog;  // if not NULL, the child is a watchdog, and its child runs the program
 };
 
 // Starts a program. Returns 0 and stores the child's process ID in `id`, or returns an errno value.

@@ -58,6 +58,7 @@ struct LeaseState: Sendable {
         /// The loss handlers, keyed by ID so that removal takes constant time.
         var lossHandlers: [UInt64: LossHandler] = [:]
         var lossHandlerCount: UInt64 = 0
+        var validityHandler: (@Sendable (Instant) -> Void)?
     }
 
     typealias LossHandler = @Sendable (RedlockError?) -> Void
@@ -98,6 +99,15 @@ extension LeaseState {
         }
         if let outcome { handler(outcome) }
         return id
+    }
+
+    /// Calls the handler with the end of the validity, now and after each renewal. The handler runs with the state
+    /// locked, so it must not block or use the lease.
+    func trackValidity(_ handler: @escaping @Sendable (Instant) -> Void) {
+        withLock { state in
+            state.watchers().validityHandler = handler
+            handler(state.validUntil)
+        }
     }
 
     func removeLossHandler(_ id: UInt64) {
@@ -147,6 +157,7 @@ extension LeaseState {
     func recordRenewal(until validUntil: Instant) {
         let callers = withLock { state in
             state.validUntil = max(state.validUntil, validUntil)
+            state.storedWatchers?.validityHandler?(state.validUntil)
             return state.endCheck()
         }
         for caller in callers { caller.resume() }

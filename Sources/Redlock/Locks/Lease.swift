@@ -77,6 +77,12 @@ extension Redlock.Lease {
         driver.clock.time(of: state.validUntil)
     }
 
+    /// Calls `handler` with ``validUntil``, now and after each renewal. The handler runs on the event loop, so it must
+    /// not block or use the lease.
+    package func trackValidity(_ handler: @escaping @Sendable (ContinuousClock.Instant) -> Void) {
+        state.trackValidity { [clock = driver.clock] in handler(clock.time(of: $0)) }
+    }
+
     /// The remaining validity; zero whenever ``isValid`` is false.
     public var remaining: Duration {
         let now = driver.clock.now()

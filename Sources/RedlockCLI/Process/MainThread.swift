@@ -6,9 +6,6 @@ import RedlockPlatform
 ///
 /// The main thread handles signals, runs timers, and does the work of `redlock run`. This work avoids Dispatch's thread
 /// pool, because Dispatch retries forever if the system refuses to create a thread.
-///
-/// The main thread also spawns the child process. The kernel sends a child its parent-death signal when the *thread*
-/// that spawned it exits. The spawning thread must therefore live as long as this process.
 @globalActor
 package actor MainThread {
     package static let shared = MainThread()

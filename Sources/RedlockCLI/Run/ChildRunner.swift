@@ -65,11 +65,13 @@ final class ChildRunner {
             throw RedlockError(.expired, "the lease ended before the command could start", resource: lease.resource)
         }
         let command = try start(under: lease, environment: environment)
+        // The tether kills the command's process group if this program and the watchdog are killed together.
         let tether = cprocess_tether(command.id)
         let watch = MainThread.start { await self.watch(lease) }
         defer {
             watch.cancel()
             cprocess_untether(tether)
+            run?.descendants.dismissWatchdog()
             run = nil
         }
         log.commandStarted(command.id)
@@ -91,10 +93,12 @@ final class ChildRunner {
         ]
         conditions.signals = RedlockCommand.start.inherited
         conditions.deathSignal = SIGKILL
+        let overrun = options.mayOutlastLock ? options.rules.grace : .zero
         let descendants = try Descendants { pipe in
             conditions.withheld = options.descriptors.others.filter { $0 != pipe }
-            return try ChildProcess(options.command, conditions: conditions)
+            return try Watchdog(running: options.command, conditions: conditions, until: lease.validUntil + overrun)
         }
+        lease.trackValidity { [watchdog = descendants.watchdog] in watchdog.setDeadline($0 + overrun) }
         let jobControl = JobControl(descendants, terminal: terminal) { self.stopIfLost(lease) }
         run = Run(descendants: descendants, jobControl: jobControl, lease: lease)
         handle(.started)
@@ -159,9 +163,15 @@ extension ChildRunner {
 
     /// Reaps all exited children, and handles the command's exit or suspension.
     private func reap() {
-        guard let run, run.exit != nil else { return ChildProcess.reapOthers(than: nil) }
-        ChildProcess.reapOthers(than: run.command)
-        switch run.command.poll() {
+        guard let run else { return ChildProcess.reapOthers(than: nil) }
+        if run.descendants.reap() {
+            log.warning("the watchdog process has died; killing the command and its descendants", event: "watchdogDied")
+            handle(.watchdogDied)
+        }
+        // Check the deadline after reading the status, so that the watchdog's kill is never taken for a failure.
+        let status = run.exit != nil ? run.descendants.pollCommand() : nil
+        if run.descendants.watchdog.hasExpired { handle(.lockLost(expiry: .now)) }
+        switch status {
         case nil: break
         case .stopped(let signal): run.jobControl.commandWasSuspended(by: signal)
         case .exited(let code): commandExited(.code(code), in: run)
@@ -173,9 +183,6 @@ extension ChildRunner {
     }
 
     private func commandExited(_ exit: Exit, in run: Run) {
-        // Reap any other exited children, so that their zombies do not count as running work. The earlier `reapOthers`
-        // call may have missed some, because it stops when it finds the exited command.
-        ChildProcess.reapOthers(than: nil)
         handle(.exited(exit, leaving: run.descendants.remains, hadTerminal: terminal.belongs(to: run.command.id)))
         terminal.takeBack(from: run.command.id)
         log.commandEnded(exitCode: exit.shellCode)
@@ -184,6 +191,8 @@ extension ChildRunner {
 
     private func check() {
         guard let remains = run?.descendants.remains else { return }
+        // The watchdog may have killed the processes that are missing.
+        reap()
         // Handle pending signals before reporting which processes are left. systemd sends SIGTERM to all processes at
         // once, so descendants can die while our own SIGTERM is still pending. They would then seem to have finished
         // their work.

@@ -5,15 +5,15 @@ import RedlockPlatform
 /// The child process of `redlock run` and all its descendants.
 ///
 /// Signalling the child's process group is not enough, because programs such as `timeout` and `setsid` leave the group.
-/// So this program becomes a subreaper: it adopts orphaned descendants, and can therefore find all descendants in
-/// /proc.
+/// So the command runs below a `Watchdog`, which adopts orphaned descendants. This program can therefore find all
+/// descendants in /proc. It is a subreaper too, in case the watchdog dies.
 ///
 /// There are two limits. Without /proc, only the process group is known. In a sandbox that forbids subreapers, orphans
 /// outside the group cannot be tracked.
 final class Descendants {
     struct Member: CustomStringConvertible {
         fileprivate let id: pid_t
-        fileprivate let parent: pid_t
+        fileprivate var parent: pid_t
         fileprivate let group: pid_t
         fileprivate let session: pid_t
         fileprivate let name: Substring
@@ -43,22 +43,53 @@ final class Descendants {
         }
     }
 
-    /// The children that this process already had at startup. They come from a shell that ran `exec redlock`.
+    /// The children that this process already had: from a shell that ran `exec redlock`, or daemons of an earlier
+    /// attempt.
     private let inheritedChildren = Set(Descendants.all().filter { $0.parent == getpid() }.map(\.id))
 
     private let adoptsOrphans = cprocess_adopt_orphans()
     /// A pipe that all descendants inherit. Daemons close the pipe, while background work keeps it open. If the pipe
     /// could not be created, no descendant is treated as a daemon.
     private let pipe = InheritedPipe()
+    private let output = OutputStreams()
     /// The processes that have already been sent SIGTERM. Many programs abort their work on a second SIGTERM.
     private var terminated: Set<pid_t> = []
+    /// Whether this program has reaped the watchdog.
+    private var isWatchdogGone = false
 
-    let command: ChildProcess
+    let watchdog: Watchdog
+    var command: ChildProcess { watchdog.command }
 
     /// Starts the child process. `start` gets the pipe's descriptor, which the child must inherit.
-    init(starting start: (Int32?) throws -> ChildProcess) throws {
-        command = try start(pipe?.writeEnd)
+    init(starting start: (Int32?) throws -> Watchdog) throws {
+        watchdog = try start(pipe?.writeEnd)
         pipe?.closeWriteEnd()
+    }
+
+    /// Reaps the children of this program, and continues the watchdog if it is stopped. Returns true once if the
+    /// watchdog has died and left descendants behind.
+    func reap() -> Bool {
+        ChildProcess.reapOthers(than: isWatchdogGone ? nil : watchdog.process)
+        guard !isWatchdogGone else { return false }
+        switch watchdog.process.poll() {
+        case nil: break
+        case .stopped: watchdog.process.signal(SIGCONT)
+        case .exited, .signalled, .unknown: isWatchdogGone = true
+        }
+        return isWatchdogGone && !(watchdog.isFinished && watchdog.hasCommandExited)
+    }
+
+    /// Returns the command's status if it has exited, or has stopped since the last call. Otherwise returns nil. The
+    /// kernel kills the command if the watchdog dies.
+    func pollCommand() -> ChildProcess.Status? {
+        watchdog.pollCommand() ?? (isWatchdogGone ? .signalled(SIGKILL) : nil)
+    }
+
+    /// Ends the watchdog. The descendants that are left keep running.
+    func dismissWatchdog() {
+        guard !exchange(&isWatchdogGone, with: true) else { return }
+        watchdog.process.signal(SIGKILL)
+        watchdog.process.wait()
     }
 
     /// Returns all processes in /proc. As a shortcut, returns an empty list if this program has no children.
@@ -67,11 +98,24 @@ final class Descendants {
         return (Folder.names(in: "/proc") ?? []).filter { Int($0) != nil }.compactMap { Member($0) }
     }
 
+    /// Returns all processes except watchdogs, including those of nested runs. The children of a watchdog count as
+    /// children of its owner.
+    private func allButWatchdogs() -> [Member] {
+        var all = Self.all()
+        let start = all.partition { $0.id == watchdog.process.id && !isWatchdogGone || $0.name == Watchdog.name }
+        let owners = Dictionary(all[start...].map { ($0.id, $0.parent) }) { first, _ in first }
+        return all[..<start].map { member in
+            var member = member
+            member.parent = owners[member.parent] ?? member.parent
+            return member
+        }
+    }
+
     /// Returns the child process and its descendants, as found in /proc.
     ///
     /// - Parameter isSkipped: Returns true for a process whose descendants should be omitted.
     func members(skippingBelow isSkipped: (Member) -> Bool = { _ in false }) -> [Member] {
-        let children = Dictionary(grouping: Self.all(), by: \.parent)
+        let children = Dictionary(grouping: allButWatchdogs(), by: \.parent)
         var found = children[getpid(), default: []].filter { !inheritedChildren.contains($0.id) }
         var index = 0
         while index < found.count {
@@ -84,16 +128,23 @@ final class Descendants {
     /// The kind of descendants that are still running: working processes, only daemons, or none.
     ///
     /// If any descendant exists, the scan of /proc finds at least one, even while processes fork and exit. One
-    /// descendant is always a direct child of this program, and stays in /proc until this program reaps it.
+    /// descendant is always a direct child of the watchdog, and stays in /proc until the watchdog reaps it.
     var remains: Supervisor.Remains {
-        guard !command.hasGroup else { return .work }
-        let members = members()
         // A descendant that cannot be found in /proc is still detected if it keeps the inherited pipe open.
-        guard !members.isEmpty else { return pipe?.isAtEnd == false ? .work : .nothing }
-        // Descendants are daemons if they have closed the inherited pipe and left this Unix session, as gpg-agent and
-        // ssh's control master do.
+        guard !command.hasGroup, pipe?.isAtEnd != false else { return .work }
+        guard !watchdog.isFinished else { return .nothing }
+        return isWatchdogGone ? scanForRemains() : watchdog.withoutReaping(scanForRemains) ?? .work
+    }
+
+    /// Descendants are daemons if they have closed the inherited pipe, left this Unix session and redirected their
+    /// output, as gpg-agent and ssh's control master do.
+    private func scanForRemains() -> Supervisor.Remains {
+        let found = members()
+        guard !found.isEmpty else { return .nothing }
         let session = Member("self")?.session
-        return pipe?.isAtEnd == true && members.allSatisfy { $0.session != session } ? .daemons : .work
+        let areDetached = found.allSatisfy { $0.session != session && !output.areHeld(by: $0.id) }
+        // A worker that has just forked and exited seems to have no output. The second scan finds its child.
+        return pipe != nil && areDetached && members().count == found.count ? .daemons : .work
     }
 
     /// The descendants whose parents have exited, as pid arguments for kill(2). Falls back to the child's process group
@@ -108,6 +159,7 @@ final class Descendants {
     /// - Throws: `notPermitted` if a recipient runs as another user and this program lacks permission to signal it.
     func signal(_ number: Int32, to recipients: Supervisor.Recipients) throws(ChildProcess.SignalFailure) {
         switch recipients {
+        case .command where watchdog.hasCommandExited: break
         case .command: if kill(command.id, number) != 0, errno == EPERM { throw .notPermitted }
         case .group: try command.signalGroup(number)
         case .orphans: for orphan in orphans { signal(number, toOrphan: orphan) }

@@ -66,11 +66,6 @@ final class JobControl {
         if hasStopped || !wantsTerminal { try? descendants.signal(SIGCONT, to: .all) }
     }
 
-    private func hasWork() -> Bool {
-        ChildProcess.reapOthers(than: descendants.command)
-        return descendants.remains != .nothing
-    }
-
     /// Suspends the command and all descendants, or stops them if the lock is lost. Returns true only if they were
     /// suspended.
     private func suspendDescendants() -> Bool {
@@ -84,7 +79,7 @@ final class JobControl {
             while .now < deadline, !stopIfLockIsLost(),
                 descendants.members().contains(where: { !$0.isStopped && !$0.hasEnded })
             { usleep(5_000) }
-            guard hasWork(), !stopIfLockIsLost() else { return false }
+            guard descendants.remains != .nothing, !stopIfLockIsLost() else { return false }
             try descendants.signal(SIGSTOP, to: .all)
             return true
         } catch {

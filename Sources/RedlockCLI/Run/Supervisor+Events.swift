@@ -45,6 +45,8 @@ extension Supervisor {
         case checked(Remains)
         /// The lock is lost. The grace period ends at `expiry` at the latest, unless that is nil.
         case lockLost(expiry: ContinuousClock.Instant?)
+        /// The watchdog has died, so nothing would stop the work if this program died too.
+        case watchdogDied
     }
 
     enum Action: Hashable, Sendable {

@@ -85,6 +85,10 @@ struct Supervisor {
             if case .draining = phase, rules.isLeader { return beginGracePeriod(at: now, until: expiry) }
             isLockLost = true
             return beginGracePeriod(at: now, until: expiry)
+        case .watchdogDied:
+            guard needsLock else { return [] }
+            cutShortExit = .code(ExitCode.signal(SIGKILL))
+            return beginGracePeriod(at: now, until: now)
         }
     }
 }

@@ -27,11 +27,11 @@ struct EnvironmentTests {
     func missingStreams(_ redirection: String) async throws {
         let cluster = try await startCluster(nodes: 3)
         let file = "\(cluster.folder)/descriptors"
-        // The command's own streams and its parent's. redlock must have nothing there that it could write into by
+        // The command's own streams and those of redlock, which must have nothing there that it could write into by
         // mistake.
         let tell = """
             exec 9>"$0"
-            for p in $$ $PPID; do for n in 0 1 2; do readlink "/proc/$p/fd/$n" >&9 || echo none >&9; done; done
+            for p in $$ ${REDLOCK_HELD%% *}; do for n in 0 1 2; do readlink "/proc/$p/fd/$n" >&9 || echo none >&9; done; done
             """
         let script = #"exec </dev/zero >/dev/full 2>/dev/random; exec "$@" \#(redirection)"#
         func streams(_ prefix: [String]) async throws -> [String] {
@@ -142,21 +142,5 @@ struct EnvironmentTests {
         // The command was the last process that held the output open.
         #expect(await program.readLine() == nil)
         _ = await program.finish()
-    }
-
-    @Test("The main thread starts the command, so that its parent-death signal fires only when redlock ends")
-    func ownDeathSignal() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let program = try Conversation(
-            CLI.words(
-                ["run", "r", "--", "setpriv", "--pdeathsig", "KILL", "sh", "-c", "echo $PPID $$; exec cat"],
-                on: cluster.urls))
-        let processes = try #require(await program.readLine()).split(separator: " ")
-        let children = try await Programs.run(["cat", "/proc/\(processes[0])/task/\(processes[0])/children"]).lines
-        // Not every kernel has this file.
-        if let children = children.first, !children.contains("No such file") {
-            #expect(children.split(separator: " ").contains(processes[1]), "\(children)")
-        }
-        #expect(await program.finish().status == .exited(0))
     }
 }

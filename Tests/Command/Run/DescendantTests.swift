@@ -141,7 +141,8 @@ struct DescendantTests {
     func hangUp() async throws {
         let cluster = try await startCluster(nodes: 1)
         let run = CLI.line(["run"], on: [cluster.urls[0]])
-        let terminal = try Terminal(running: "\(run) --forever r -- sh -c 'echo $PPID begins; exec sleep 600' & read x")
+        let terminal = try Terminal(
+            running: "\(run) --forever r -- sh -c 'echo ${REDLOCK_HELD%% *} begins; exec sleep 600' & read x")
         let line = await terminal.read { $0.contains("begins") }
         let process = try #require(line.split(whereSeparator: \.isWhitespace).dropLast().last.flatMap { pid_t($0) })
         defer { if !hasEnded(process) { kill(process, SIGKILL) } }

@@ -29,7 +29,7 @@ struct DescriptorTests {
     func closeOnExec(on store: Store) async throws {
         let nodes = try await startNodes(1, on: store)
         // The octal digit for 2,000,000 in `flags` has O_CLOEXEC.
-        let script = #"cd /proc/$PPID/fdinfo; grep -sLE '^flags:\s+0[0-7]*[2367][0-7]{6}$' *; true"#
+        let script = #"cd /proc/${REDLOCK_HELD%% *}/fdinfo; grep -sLE '^flags:\s+0[0-7]*[2367][0-7]{6}$' *; true"#
         let outcome = try await Programs.run(
             Self.launcher + CLI.words(["run", "job", "--", "sh", "-c", script], on: nodes.urls))
         #expect(outcome.lines.filter { $0 != "20" } == ["0", "1", "2", "7"])

@@ -285,7 +285,8 @@ struct OnceTests {
     @Test("A run whose process was killed has failed, and the next start takes it over")
     func killed() async throws {
         let cluster = try await startCluster(nodes: 1)
-        try await cluster.expect("$RUN --once v1 r -- sh -c 'kill -9 $PPID'; redis-cli -u $REDLOCK_NODES DEL r")
+        try await cluster.expect(
+            "$RUN --once v1 r -- sh -c 'kill -9 ${REDLOCK_HELD%% *}; sleep 60'; redis-cli -u $REDLOCK_NODES DEL r")
         try await cluster.expect(
             "$R status $LOOK r", exits: 1, saying: "running now:  no", "not recorded: run v1", "outcome unknown")
         try await cluster.expect("$RUN r -- $RUN -n --once v1 --once-ok r -- true", exits: 75)

@@ -85,7 +85,7 @@ struct TerminalTests {
         let work =
             isLost
             ? "trap 'echo ready' TERM; redis-cli -u \(cluster.urls[0]) set r x; while :; do sleep 0.1; done"
-            : "kill -STOP $PPID; echo $PPID $$ ready"
+            : "owner=${REDLOCK_HELD%% *}; kill -STOP $owner; echo $owner $$ ready"
         let command = CLI.words(
             ["run", "--ttl", isLost ? "3s" : "60s", "--grace", "60s", "r", "--", "sh", "-c", work], on: cluster.urls)
         let terminal = try Terminal(running: "\(command.map(quoted).joined(separator: " ")); echo went on")

@@ -1,0 +1,139 @@
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+@Suite("The work ends with its lock, whatever happens to redlock", .throttled(.servers))
+struct WatchdogTests {
+    /// A running `redlock run`, whose worker ignores SIGTERM.
+    private struct Job {
+        let program: Conversation
+        let watchdog: pid_t
+        let worker: pid_t
+
+        var owner: pid_t { program.process.id }
+
+        /// - Parameter wrapper: The words with which COMMAND starts the worker.
+        init(on cluster: LocalCluster, options: String = "", wrapper: String = "setsid") async throws {
+            let work = #"sh -c "trap \"\" TERM; echo ready $PPID \$\$; exec sleep 100""#
+            program = try cluster.start("exec $RUN \(options) r -- sh -c '\(wrapper) \(work) & sleep 100'")
+            let ids = await program.skip(to: "ready").split(separator: " ").compactMap { pid_t($0) }
+            try #require(ids.count == 2)
+            watchdog = ids[0]
+            worker = ids[1]
+        }
+    }
+
+    private static let wrappers = ["timeout 100", "setsid", "setsid -f env -i", "$RUN inner --"]
+
+    @Test("If redlock is killed, all work ends before the lock expires", arguments: wrappers)
+    func killed(wrapper: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let inner = CLI.line(["run"])
+        let job = try await Job(on: cluster, options: "--ttl 60s", wrapper: wrapper.replacing("$RUN", with: inner))
+        // This signals the whole process group, as `kill -9 %1` does.
+        try job.program.process.signalGroup(SIGKILL)
+        try await eventually("the work and the watchdog end") { hasEnded(job.worker) && hasEnded(job.watchdog) }
+        #expect(cluster.hasKey("r"))
+        _ = await job.program.finish()
+    }
+
+    @Test(
+        "If redlock is stopped, even with its watchdog, the work ends when the lease expires", arguments: [false, true])
+    func stopped(withWatchdog: Bool) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try await Job(on: cluster, options: "--ttl 3s --once v1 --attempts 1")
+        kill(job.owner, SIGSTOP)
+        try await eventually("redlock is stopped") { isStopped(job.owner) }
+        if withWatchdog { kill(job.watchdog, SIGSTOP) }
+        try await eventually("the work ends") { hasEnded(job.worker) }
+        kill(job.owner, SIGCONT)
+        await job.program.expect(exit: 76, ["the command was terminated"])
+    }
+
+    @Test("Renewals move the deadline")
+    func renewed() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$RUN --ttl 2s r -- sleep 3")
+    }
+
+    @Test("If the watchdog is killed, redlock kills the work, releases the lock, and fails")
+    func watchdogKilled() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try await Job(on: cluster)
+        kill(job.watchdog, SIGKILL)
+        await job.program.expect(exit: 137, ["the watchdog process has died"])
+        #expect(hasEnded(job.worker) && !cluster.hasKey("r"))
+    }
+
+    @Test("A command that exits with 0 has not succeeded if its work is killed with the watchdog")
+    func watchdogKilledLater() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start("exec $RUN -v r -- sh -c 'echo $PPID ready; sleep 100 &'")
+        let watchdog = try #require(pid_t(await program.skip(to: "ready").prefix { $0 != " " }))
+        await program.skip(to: "waiting for its descendants")
+        kill(watchdog, SIGKILL)
+        await program.expect(exit: 137)
+    }
+
+    @Test("If both are killed at once, the command's process group ends")
+    func bothKilled() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try await Job(on: cluster, wrapper: "")
+        for signal in [SIGSTOP, SIGKILL] {
+            for process in [job.owner, job.watchdog] { kill(process, signal) }
+        }
+        try await eventually("the work ends") { hasEnded(job.worker) }
+        _ = await job.program.finish()
+    }
+
+    @Test("A stopped watchdog is continued, and `pkill redlock` does not match it")
+    func watchdogStopped() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let lines = try await cluster.expect(
+            #"$RUN r -- sh -c 'cat /proc/$PPID/comm; tr -d "\0" </proc/$PPID/cmdline; echo; kill -STOP $PPID'"#)
+        #expect(lines == ["lock-watchdog", "lock-watchdog"])
+    }
+
+    @Test("A signal for all processes, as from systemd, is not passed on by the watchdog")
+    func notRelayed() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start("exec $RUN r -- sh -c 'echo $PPID ready; read x; exit 3'")
+        let watchdog = try #require(pid_t(await program.skip(to: "ready").prefix { $0 != " " }))
+        kill(watchdog, SIGTERM)
+        program.write("go")
+        await program.expect(exit: 3)
+    }
+
+    @Test(
+        "A detached worker that keeps the command's output or error keeps the lock",
+        arguments: [("", ""), (">/dev/null", ""), ("2>/dev/null", ""), ("", ">/dev/null 2>&1")])
+    func keepsOutput(worker redirection: String, outer: String) async throws {
+        let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
+        try folder.write(
+            """
+            for n in {3..255}; do eval "exec $n>&-"; done
+            setsid sh -c 'touch begun; sleep 0.5; touch done' \(redirection) &
+            until [ -e begun ]; do :; done
+            exit 1
+            """, to: "job")
+        try await cluster.expect("cd \(folder.path); $RUN r -- bash job \(outer); test -e done")
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test("A daemon with its own /dev/null is left alone, even if the command's output is /dev/null too")
+    func daemon() async throws {
+        let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
+        try folder.write(
+            #"for n in {3..255}; do eval "exec $n>&-"; done; setsid sleep 600 &>/dev/null & echo $! >pid"#, to: "job")
+        try await cluster.expect("cd \(folder.path); $RUN r -- bash job &>/dev/null && kill $(cat pid)")
+        withExtendedLifetime(folder) {}
+    }
+
+    private func isStopped(_ process: pid_t) -> Bool {
+        Folder.text(of: "/proc/\(process)/stat")?.contains(") T ") == true
+    }
+}
