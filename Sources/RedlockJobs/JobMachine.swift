@@ -15,6 +15,10 @@ package import RedlockCore
 /// is delayed, the next holder reads at least n + 2, and writes at least n + 4. A node accepts only a higher version,
 /// so neither delayed write can overwrite the next holder's record.
 ///
+/// The holder reads from every node that is not down, and not only from the fastest quorum. If a node has lost its
+/// data, a slower one may have the only copy. The read also connects a new process to all those nodes, so its writes
+/// reach them, however short the job is.
+///
 /// This type does no I/O. The client carries out each ``Action``, and stops if the lease ends before the work begins.
 package struct JobMachine: Sendable {
     package enum Action: Sendable {
@@ -71,9 +75,9 @@ package struct JobMachine: Sendable {
             case .writingBack(let reading): .send(reading.writeBacks)
             case .writing(let commands, _): .send(commands)
             }
-        // After a failure, wait for all nodes instead of only the fastest quorum. One of the fastest nodes may have an
-        // unreadable record, and a slower node must then complete the quorum.
-        request.endsAtQuorum = !hasFailedOnce
+        // After a failure, wait for all nodes instead of only the fastest quorum, which may fail again.
+        let isRead = if case .reading = state { true } else { false }
+        request.endsAtQuorum = !isRead && !hasFailedOnce
         // When retrying, keep waiting for a quorum beyond the usual timeout. Otherwise every retry would time out on a
         // slow server.
         request.waitsForLateReplies = hasFailedOnce

@@ -158,12 +158,12 @@ struct ScheduledJobTests {
         await next.stop()
     }
 
-    @Test("a hung node does not delay a scheduled job")
+    @Test("a hung node delays a scheduled job by at most a second")
     func hungNode() async throws {
         let instance = try start()
         await after(seconds: 59)
         nodes[0].hang()
-        #expect(await after(seconds: 1) == ["Succeeded 31"])
+        #expect(await after(seconds: 2) == ["Succeeded 31"])
         withExtendedLifetime(instance) {}
     }
 

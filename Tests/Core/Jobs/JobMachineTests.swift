@@ -123,12 +123,12 @@ final class JobMachineTests {
         #expect(!drive(&second, on: [0, 1, 2]) && second.abandoned == nil)
     }
 
-    @Test("If the fastest quorum has a node with a foreign value, the next try waits for all nodes")
+    @Test("A read waits for all nodes, so a foreign value on one of the fastest does not fail it")
     func foreignValue() {
         let value = VersionedValue(version: 1, text: "foreign")
         send(.send([Command(.write(value, milliseconds: nil), key: RecordKey.job([1]), ownerID: .anonymous)]), to: [0])
         var machine = holder(of: "a")
-        #expect([drive(&machine, on: [0, 1, 2]), drive(&machine, on: [0, 1, 2])] == [false, true])
+        #expect(drive(&machine, on: [0, 1, 2]))
     }
 
     @Test("A failure from before a loss of data does not undo a later success", arguments: [[0], [0, 1, 2]])
