@@ -8,15 +8,13 @@ internal import RedlockRedis
 /// Create one instance per process. The instance connects to every node once, and any number of tasks may use it.
 ///
 /// ```swift
-/// let redlock = try Redlock(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"])
-///
-/// // Waits up to 30 s for the lock.
-/// try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { lease in
-///     // The lock is renewed while this runs. If it is lost, this task is cancelled before the lock expires.
-///     try await charge()
+/// try await Redlock.withClient(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"]) { redlock in
+///     // Waits up to 30 s for the lock.
+///     try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { lease in
+///         // The lock is renewed while this runs. If it is lost, this task is cancelled before the lock expires.
+///         try await charge()
+///     }
 /// }
-///
-/// await redlock.shutdown()
 /// ```
 ///
 /// The client writes warnings and errors to standard error, until you read its ``events(bufferingNewest:)``.
@@ -158,9 +156,11 @@ public final class Redlock: Sendable {
         self.drivers = drivers
     }
 
+    package var eventLoops: [EventLoop] { drivers.map(\.loop) }
+
     /// Blocks until each event loop has finished all work that is currently due.
     package func waitForEventLoops() {
-        for driver in drivers { driver.loop.blockUntilIterationEnds() }
+        for loop in eventLoops { loop.blockUntilIterationEnds() }
     }
 
     deinit {
@@ -327,8 +327,11 @@ extension Redlock {
             lease = try request.takeLease(
                 Held.self, of: resource, ttl: Nanoseconds(ttl), from: self, driver: driver)
         } catch {
-            throw error.code == .cancelled ? CancellationError() : error as any Error
+            guard error.code == .cancelled else { throw error }
+            try WaitScope.check()
+            throw CancellationError()
         }
+        if kind.hasMinimumHold { await lease.storeMinimumHold() }
         do { try WaitScope.check() } catch {
             await lease.release()
             throw error

@@ -7,8 +7,8 @@ internal import RedlockJSON
 struct EtcdCommandPlan: Sendable {
     enum Outcome: Sendable {
         case answer(Answer)
-        /// The reply depends on the remaining TTL of this etcd lease, which needs a separate request.
-        case ask(lease: Int64, @Sendable (_ seconds: Int64) -> Answer)
+        /// The outcome depends on the remaining TTL of this etcd lease, which needs a separate request.
+        case ask(lease: Int64, @Sendable (_ seconds: Int64) -> Outcome)
         /// The transaction changed nothing. The associated plan must run instead.
         case instead(EtcdCommandPlan)
     }
@@ -20,6 +20,18 @@ struct EtcdCommandPlan: Sendable {
         /// An etcd revision. If a key has changed after this revision, a renewal must not move the key to `lease`. The
         /// change may have extended the key, and the move could shorten its expiry again.
         var revision: Int64
+        /// The server's time when it granted `lease`, in seconds since 1970; nil if the server did not report it.
+        var date: Int64?
+    }
+
+    /// What a renewal or a release writes for a lock with a minimum hold.
+    private struct HoldingValue {
+        let value: [UInt8]
+        let leaseSeconds: Int64?
+
+        func stored(for seconds: Int64, in context: Context) -> [UInt8] {
+            value + (context.date.map { EtcdHold(seconds: seconds, leaseSeconds: leaseSeconds, date: $0).stored } ?? [])
+        }
     }
 
     /// The resource's key. Commands that write the same key are sent separately, because etcd rejects a transaction
@@ -91,6 +103,7 @@ extension EtcdCommandPlan {
         let ownerID = command.ownerID
         let storeKey = EtcdKeys.lock(key)
         let value = [UInt8]("\(ownerID) \(label)".utf8)
+        let holding = command.leaseTime.map { HoldingValue(value: value, leaseSeconds: Self.seconds(Int64($0))) }
         switch verb {
         case .acquire(let milliseconds, let acquisition):
             self.init(acquiring: key, value: value, seconds: Self.seconds(milliseconds), acquisition: acquisition)
@@ -106,9 +119,10 @@ extension EtcdCommandPlan {
                 return Self.answer(toRaise: response)
             }
         case .extend(let milliseconds):
-            self.init(extending: key, ownerID: ownerID, seconds: Self.seconds(milliseconds))
+            self.init(extending: key, ownerID: ownerID, seconds: Self.seconds(milliseconds), holding: holding)
         case .repair(let milliseconds):
-            self.init(repairing: key, ownerID: ownerID, value: value, seconds: Self.seconds(milliseconds))
+            self.init(
+                repairing: key, ownerID: ownerID, value: value, seconds: Self.seconds(milliseconds), holding: holding)
         case .release(.nothing):
             self.init(key) { _ in
                 EtcdRequest.transaction(if: Self.isHeld(storeKey, by: ownerID), success: [EtcdRequest.delete(storeKey)])
@@ -116,10 +130,12 @@ extension EtcdCommandPlan {
                 $0.succeeded ? .released : .missing
             }
         case .release(.lock(let milliseconds)):
-            self.init(key, seconds: Self.seconds(milliseconds)) { context in
-                EtcdRequest.transaction(
+            let seconds = Self.seconds(milliseconds)
+            self.init(key, seconds: seconds) { context in
+                let value = HoldingValue(value: value, leaseSeconds: nil).stored(for: seconds, in: context)
+                return EtcdRequest.transaction(
                     if: Self.isHeld(storeKey, by: ownerID),
-                    success: [EtcdRequest.put(storeKey, value: nil, lease: context.lease)],
+                    success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)],
                     else: [EtcdRequest.range(storeKey)])
             } answer: {
                 $0.succeeded ? .granted : $0.responses.first?.pair == nil ? .missing : .refused()
@@ -157,20 +173,34 @@ extension EtcdCommandPlan {
 
 extension EtcdCommandPlan {
     /// Creates a plan that sets the key if it is free.
-    private init(acquiring key: [UInt8], value: [UInt8], seconds: Int64, acquisition: Verb.Acquisition) {
+    ///
+    /// - Parameter revision: The revision of a key whose minimum hold is over (see ``EtcdHold``); zero for no key.
+    private init(
+        acquiring key: [UInt8], value: [UInt8], seconds: Int64, acquisition: Verb.Acquisition,
+        replacing revision: Int64 = 0
+    ) {
         let storeKey = EtcdKeys.lock(key)
         let raise = acquisition.proposedToken.map { [Self.raise(key, to: $0)] } ?? []
         self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
-                if: [EtcdRequest.isMissing(storeKey)],
+                if: [EtcdRequest.revision(of: storeKey, is: .equal, revision: revision)],
                 success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)] + raise,
                 else: [EtcdRequest.range(storeKey)])
-        } outcome: { result, _ in
+        } outcome: { result, date in
             let responses = result.responses
             guard result.succeeded else {
-                guard acquisition != .plain else { return .answer(.refused()) }
-                let owner = responses.first?.pair.flatMap { OwnerID($0.value.prefix(OwnerID.digits)) } ?? .anonymous
-                return Self.remaining(of: responses.first?.pair) { .refused(remaining: $0, owner: owner) }
+                let pair = responses.first?.pair
+                guard acquisition != .plain || pair?.hold != nil || revision != 0 else { return .answer(.refused()) }
+                return Self.remaining(of: pair, at: date) { remaining in
+                    guard let remaining else {
+                        return .instead(
+                            EtcdCommandPlan(
+                                acquiring: key, value: value, seconds: seconds, acquisition: acquisition,
+                                replacing: pair?.revision ?? 0))
+                    }
+                    guard acquisition != .plain else { return .answer(.refused()) }
+                    return .answer(.refused(remaining: remaining, owner: pair?.ownerID ?? .anonymous))
+                }
             }
             guard responses.count == 1 + raise.count else { return .answer(Self.tooFewResponses) }
             return .answer(raise.isEmpty ? .granted : Self.answer(toRaise: responses[1]))
@@ -183,39 +213,47 @@ extension EtcdCommandPlan {
     /// is delayed and a newer request extends the key first. So the transaction requires that the key's TTL is at most
     /// `seconds`, and that the key has not changed after ``Context/revision``. If either condition fails, the plan
     /// retries.
-    private init(extending key: [UInt8], ownerID: OwnerID, seconds: Int64) {
+    ///
+    /// With a minimum hold, each renewal has a shorter TTL than the one before, but never an earlier expiry. So only
+    /// the second condition applies.
+    private init(extending key: [UInt8], ownerID: OwnerID, seconds: Int64, holding: HoldingValue?) {
         let storeKey = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
-            EtcdRequest.transaction(
-                if: Self.isHeld(storeKey, by: ownerID) + [
-                    Self.isNotLonger(storeKey, than: seconds),
-                    EtcdRequest.revision(of: storeKey, is: .less, revision: context.revision + 1),
-                ],
-                success: [EtcdRequest.put(storeKey, value: nil, lease: context.lease)],
+            let isUnchanged = EtcdRequest.revision(of: storeKey, is: .less, revision: context.revision + 1)
+            let isNotLonger = holding == nil ? [Self.isNotLonger(storeKey, than: seconds)] : []
+            let value = holding?.stored(for: seconds, in: context)
+            return EtcdRequest.transaction(
+                if: Self.isHeld(storeKey, by: ownerID) + isNotLonger + [isUnchanged],
+                success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)],
                 else: [EtcdRequest.range(storeKey)])
         } outcome: { result, _ in
             if result.succeeded { return .answer(.granted) }
             guard let pair = result.responses.first?.pair else { return .answer(.missing) }
             guard pair.ownerID == ownerID else { return .answer(.refused()) }
-            return .instead(
-                EtcdCommandPlan(
-                    extending: key, ownerID: ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
+            return Self.extend(pair, of: key, ownerID: ownerID, seconds: seconds, holding: holding)
         }
     }
 
-    private init(repairing key: [UInt8], ownerID: OwnerID, value: [UInt8], seconds: Int64) {
+    /// Returns the next try at extending a key that is ours.
+    private static func extend(
+        _ pair: EtcdPair, of key: [UInt8], ownerID: OwnerID, seconds: Int64, holding: HoldingValue?
+    ) -> Outcome {
+        let seconds = holding == nil ? max(seconds, EtcdLease.seconds(of: pair.lease)) : seconds
+        return .instead(EtcdCommandPlan(extending: key, ownerID: ownerID, seconds: seconds, holding: holding))
+    }
+
+    private init(repairing key: [UInt8], ownerID: OwnerID, value: [UInt8], seconds: Int64, holding: HoldingValue?) {
         let storeKey = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
-            EtcdRequest.transaction(
+            let value = holding?.stored(for: seconds, in: context) ?? value
+            return EtcdRequest.transaction(
                 if: [EtcdRequest.isMissing(storeKey)],
                 success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)],
                 else: [EtcdRequest.range(storeKey)])
         } outcome: { result, _ in
             if result.succeeded { return .answer(.repaired) }
             guard let pair = result.responses.first?.pair, pair.ownerID == ownerID else { return .answer(.refused()) }
-            return .instead(
-                EtcdCommandPlan(
-                    extending: key, ownerID: ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
+            return Self.extend(pair, of: key, ownerID: ownerID, seconds: seconds, holding: holding)
         }
     }
 
@@ -225,13 +263,18 @@ extension EtcdCommandPlan {
         EtcdRequest.lease(of: storeKey, is: .less, lease: EtcdLease.firstID(seconds: seconds + 1))
     }
 
-    private static func remaining(of pair: EtcdPair?, _ answer: @escaping @Sendable (Nanoseconds) -> Answer) -> Outcome
-    {
-        guard let pair else { return .answer(answer(overdueTime)) }
-        guard pair.lease != 0 else { return .answer(answer(.forever)) }
+    /// Looks up the remaining time of a key. `outcome` gets nil if the key is missing, or its minimum hold is over.
+    private static func remaining(
+        of pair: EtcdPair?, at date: Int64, _ outcome: @escaping @Sendable (Nanoseconds?) -> Outcome
+    ) -> Outcome {
+        guard let pair else { return outcome(nil) }
+        guard pair.lease != 0 else { return outcome(.forever) }
         // etcd reports the remaining TTL in whole seconds, rounded down, and -1 for an expired lease.
         return .ask(lease: pair.lease) { seconds in
-            answer(seconds < 0 ? overdueTime : .seconds(min(seconds, Int64(Int32.max)) + 1))
+            guard seconds >= 0 else { return outcome(overdueTime) }
+            let ofLease = min(seconds, Int64(Int32.max)) + 1
+            let remaining = pair.hold?.remaining(ofLease: ofLease, at: date) ?? ofLease
+            return outcome(remaining > 0 ? .seconds(remaining) : nil)
         }
     }
 }
@@ -311,16 +354,17 @@ extension EtcdCommandPlan {
         let ranges = [EtcdRequest.range(storeKey), EtcdRequest.range(EtcdKeys.counter(key))]
         // Set `key`, so that this read waits for earlier writes to the same key. Otherwise the read could overtake a
         // write that needs two transactions.
-        self.init(key: key, request: { _ in EtcdRequest.transaction(success: ranges) }) { result, _ in
+        self.init(key: key, request: { _ in EtcdRequest.transaction(success: ranges) }) { result, date in
             let responses = result.responses
             guard responses.count == ranges.count else { return .answer(Self.tooFewResponses) }
             let counter = responses[1].pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
-            guard let pair = responses[0].pair else { return .answer(.key(KeyReport(fencingCounter: counter))) }
-            return Self.remaining(of: pair) {
-                .key(
-                    KeyReport(
-                        value: StoredValue(pair.value), remaining: $0, fencingCounter: counter, revision: pair.revision)
-                )
+            let pair = responses[0].pair
+            return Self.remaining(of: pair, at: date) { remaining in
+                guard let pair, let remaining else { return .answer(.key(KeyReport(fencingCounter: counter))) }
+                let report = KeyReport(
+                    value: StoredValue(pair.value), remaining: remaining, fencingCounter: counter,
+                    revision: pair.revision)
+                return .answer(.key(report))
             }
         }
     }

@@ -8,8 +8,8 @@ enum EtcdKeys {
     static let marker = [UInt8]((prefix + "identity").utf8)
     static let locks = [UInt8]((prefix + "lock/").utf8)
 
-    /// Returns the etcd key of a lock. The key stores `OWNER LABEL` (see ``StoredValue``), and is attached to an etcd
-    /// lease.
+    /// Returns the etcd key of a lock. The key stores `OWNER LABEL` (see ``StoredValue``) and any ``EtcdHold``,
+    /// and is attached to an etcd lease.
     static func lock(_ key: [UInt8]) -> [UInt8] { locks + key }
 
     /// Returns the name of a dummy key that protects an etcd lease from being revoked by other etcd users. Any user may

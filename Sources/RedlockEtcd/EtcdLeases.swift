@@ -38,8 +38,10 @@ struct EtcdLeases {
         return id
     }
 
-    mutating func endGrant(_ seconds: Int64, isGranted: Bool) {
-        if let lease = asked.removeValue(forKey: seconds), isGranted { granted[seconds] = lease }
+    mutating func endGrant(_ seconds: Int64, isGranted: Bool, date: Int64? = nil) {
+        guard var lease = asked.removeValue(forKey: seconds), isGranted else { return }
+        lease.context.date = date
+        granted[seconds] = lease
     }
 
     /// Records the cluster's latest revision, and copies it to the etcd leases that new commands may still use (see

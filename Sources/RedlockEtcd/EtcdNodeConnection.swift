@@ -172,14 +172,14 @@ extension EtcdNodeConnection {
     private func grant(_ id: Int64, seconds: Int64) {
         let ttl = seconds + EtcdLease.sharing
         ask("/v3/lease/grant", request: .record(["ID": .string(String(id)), "TTL": .string(String(ttl))])) {
-            [self] value, _ in
+            [self] value, date in
             guard value.integer("ID") == id, let granted = value.integer("TTL"), granted >= ttl else {
                 return end(EtcdFailure(text: "etcd did not grant a lease of \(ttl) s"))
             }
             if session?.hasUser == true {
                 anchor(lease: id, seconds: seconds, grantedTTL: granted)
             } else {
-                queue.endGrant(seconds)
+                queue.endGrant(seconds, date: date)
             }
         } failed: { [self] kind, failure in
             queue.failGrant(seconds, kind: kind, reason: failure.text)
@@ -204,13 +204,13 @@ extension EtcdNodeConnection {
     }
 
     private func confirm(lease id: Int64, seconds: Int64, grantedTTL: Int64) {
-        ask("/v3/lease/timetolive", request: .record(["ID": .string(String(id)), "keys": true])) { [self] value, _ in
+        ask("/v3/lease/timetolive", request: .record(["ID": .string(String(id)), "keys": true])) { [self] value, date in
             let isAnchored = value.elements(of: "keys").contains(.string(Base64.encode(EtcdKeys.anchor(of: id))))
             guard isAnchored, value.integer("grantedTTL") == grantedTTL else {
                 return queue.failGrant(
                     seconds, kind: .other, reason: "another etcd client has revoked or replaced this client's lease")
             }
-            queue.endGrant(seconds)
+            queue.endGrant(seconds, date: date)
         } failed: { [self] kind, failure in
             queue.failGrant(seconds, kind: kind, reason: failure.text)
         }
@@ -219,7 +219,7 @@ extension EtcdNodeConnection {
     /// Requests the remaining TTL of the etcd lease that a key is attached to.
     private func askTime(of lease: Int64) {
         ask("/v3/lease/timetolive", request: .record(["ID": .string(String(lease))])) { [self] value, _ in
-            queue.endQuestion(about: lease, seconds: value.integer("TTL") ?? 0)
+            queue.endQuestion(about: lease, seconds: value.integer("TTL") ?? 0, at: time.nanoseconds)
         } failed: { [self] _, failure in
             end(failure)
         }

@@ -29,8 +29,8 @@ struct EtcdQueue {
         enum State {
             case unsent
             case sent
-            /// The command needs a TTL lookup of this etcd lease. The closure builds the answer from the result.
-            case asking(lease: Int64, @Sendable (_ seconds: Int64) -> Answer)
+            /// The command needs a TTL lookup of this etcd lease. The closure interprets the result.
+            case asking(lease: Int64, @Sendable (_ seconds: Int64) -> EtcdCommandPlan.Outcome)
             case answered(Answer)
         }
 
@@ -138,9 +138,11 @@ extension EtcdQueue {
 
     private mutating func giveUpLateCommands(at now: Int64) {
         for index in entries.indices where deadline(of: entries[index]).map({ $0 < now }) == true {
-            if case .asking(let lease, let answer) = entries[index].state {
-                entries[index].state = .answered(answer(EtcdLease.seconds(of: lease)))
-            } else if entries[index].tries == 0 {
+            if case .asking(let lease, let outcome) = entries[index].state,
+                case .answer(let answer) = outcome(EtcdLease.seconds(of: lease))
+            {
+                entries[index].state = .answered(answer)
+            } else if entries[index].isUnsent, entries[index].tries == 0 {
                 fail(index, reason: "not sent: too many different TTLs at once")
             } else {
                 fail(index, reason: "timed out before a required follow-up request could be sent")
@@ -159,7 +161,10 @@ extension EtcdQueue {
         var written: Set<[UInt8]> = []
         var first: [(index: Int, context: EtcdCommandPlan.Context)] = []
         var retries = first
-        for (index, entry) in entries.enumerated() where entry.isUnsent && !written.contains(entry.plan.key) {
+        for (index, entry) in entries.enumerated() where !written.contains(entry.plan.key) {
+            // An acquire that waits for a TTL lookup may still take over the key, so its release must not overtake it.
+            if entry.question != nil, entry.plan.writes { written.insert(entry.plan.key) }
+            guard entry.isUnsent else { continue }
             guard first.count < Self.commandsPerTransaction else { break }
             if entry.plan.writes { written.insert(entry.plan.key) }
             guard let context = context(of: entry) else { continue }
@@ -206,15 +211,19 @@ extension EtcdQueue {
     mutating func endTransaction(_ results: [JSON], revision: Int64, date: Int64, at now: Int64) {
         leases.observe(revision: revision, at: now)
         for (index, result) in zip(takeTransaction(at: now), results) {
-            switch entries[index].plan.outcome(result, date) {
-            case .answer(let answer): entries[index].state = .answered(answer)
-            case .ask(let lease, let answer):
-                entries[index].state = .asking(lease: lease, answer)
-                entries[index].isDelayed = true
-            case .instead(let plan):
-                entries[index].plan = plan
-                sendAgain(index, orFailWith: "too many concurrent changes to the key", at: now)
-            }
+            apply(entries[index].plan.outcome(result, date), to: index, at: now)
+        }
+    }
+
+    private mutating func apply(_ outcome: EtcdCommandPlan.Outcome, to index: Int, at now: Int64) {
+        switch outcome {
+        case .answer(let answer): entries[index].state = .answered(answer)
+        case .ask(let lease, let next):
+            entries[index].state = .asking(lease: lease, next)
+            entries[index].isDelayed = true
+        case .instead(let plan):
+            entries[index].plan = plan
+            sendAgain(index, orFailWith: "too many concurrent changes to the key", at: now)
         }
     }
 
@@ -250,7 +259,9 @@ extension EtcdQueue {
         if entries[index].tries == Self.tries { fail(index, reason: reason) }
     }
 
-    mutating func endGrant(_ seconds: Int64) { leases.endGrant(seconds, isGranted: true) }
+    mutating func endGrant(_ seconds: Int64, date: Int64? = nil) {
+        leases.endGrant(seconds, isGranted: true, date: date)
+    }
 
     mutating func failGrant(_ seconds: Int64, kind: NodeError.Kind, reason: String) {
         leases.endGrant(seconds, isGranted: false)
@@ -262,12 +273,10 @@ extension EtcdQueue {
     /// Completes the commands that were waiting for the TTL lookup of this etcd lease.
     ///
     /// - Parameter seconds: The remaining TTL of the lease.
-    mutating func endQuestion(about lease: Int64, seconds: Int64) {
+    mutating func endQuestion(about lease: Int64, seconds: Int64, at now: Int64) {
         questions.remove(lease)
         for index in entries.indices {
-            if case .asking(lease, let answer) = entries[index].state {
-                entries[index].state = .answered(answer(seconds))
-            }
+            if case .asking(lease, let outcome) = entries[index].state { apply(outcome(seconds), to: index, at: now) }
         }
     }
 }

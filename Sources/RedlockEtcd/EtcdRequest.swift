@@ -126,11 +126,14 @@ struct EtcdPair: Hashable, Sendable {
     var lease: Int64
     /// The revision at which the key was last changed.
     var revision: Int64
+    /// The minimum hold of a lock, which is not part of ``value``.
+    var hold: EtcdHold?
 
     init?(_ answer: JSON) {
         guard let key = answer.bytes("key") else { return nil }
         self.key = key
         value = answer.bytes("value") ?? []
+        hold = EtcdHold(takingFrom: &value)
         lease = answer.integer("lease") ?? 0
         revision = answer.integer("mod_revision") ?? 0
     }

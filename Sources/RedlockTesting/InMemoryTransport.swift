@@ -30,8 +30,12 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
         case dial(number: UInt64)
     }
 
+    private static let cutOffReason = "the network is unreachable"
+
     private let shared: InMemoryNodes
-    private let loop: EventLoop
+    let loop: EventLoop
+    /// Whether no node is reachable for this client. Safe to use from any thread.
+    let isCutOff = Locked(false)
     /// The index of this client's label in `InMemoryNodes.State.labels`.
     private let client: UInt32
     /// The connections to each node, by node index.
@@ -85,6 +89,7 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
         let (isRunning, run, delay) = shared.state.withLock {
             ($0.nodes[node].isRunning, $0.nodes[node].run, $0.nodes[node].delay)
         }
+        guard !isCutOff.withLock({ $0 }) else { return handler(.closed(reason: Self.cutOffReason, kind: .unreachable)) }
         guard isRunning else { return handler(.closed(reason: "connection refused", kind: .refused)) }
         var connection = Connection(handler: handler, run: run)
         connection.requests.append((.shakeHands, shared.time.nanoseconds + delay))
@@ -178,7 +183,9 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
     private func execute(_ node: Int, kind: Kind, state: inout InMemoryNodes.State) -> Output? {
         guard connections[node][kind] != nil else { return nil }
         var output = Output(hasWaiters: !state.waiters.isEmpty)
-        output.isOver = !state.nodes[node].isRunning || state.nodes[node].run != connections[node][kind]!.run
+        output.isOver =
+            !state.nodes[node].isRunning || state.nodes[node].run != connections[node][kind]!.run
+            || isCutOff.withLock { $0 }
         guard !output.isOver, !state.nodes[node].hangs else { return output }
         // Read the time while holding the state lock, so that the node sees the times of all clients in order.
         // Otherwise the node could conclude that its clock was set back, and invalidate wait queue entries.
@@ -248,7 +255,8 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
         guard let connection = connections[node][kind] else { return }
         connections[node][kind] = nil
         if kind == .subscriptions { unsubscribeAll(node) }
-        connection.handler(.closed(reason: "the node closed the connection", kind: .unreachable))
+        let reason = isCutOff.withLock { $0 } ? Self.cutOffReason : "the node closed the connection"
+        connection.handler(.closed(reason: reason, kind: .unreachable))
     }
 
     /// Delivers a published message. Safe to call from any thread.

@@ -27,6 +27,9 @@ extension Clients {
         workers[worker].hasWorked = true
         timeline.record(.work(caller: worker, .began))
         feed(.beginWork(session), to: workers[worker].client, network: &network, timeline: &timeline)
+        if let request = workers[worker].request, request.minimumHold != nil {
+            extend(worker, ttl: request.ttl.count, network: &network, timeline: &timeline)
+        }
         return true
     }
 

@@ -29,6 +29,9 @@ extension Redlock {
     /// for await event in redlock.events() where event.severity >= .info { print(event) }
     /// ```
     ///
+    /// The stream ends when the client has shut down. In a `Service` of swift-service-lifecycle, call
+    /// `gracefulShutdown()` after the loop, as [the guide](<doc:Locking#In-a-service>) does.
+    ///
     /// - Parameter limit: The maximum number of unread events to buffer; at least 1. Default 4,096.
     public func events(bufferingNewest limit: Int = 4_096) -> Events {
         let (stream, continuation) = AsyncStream<Event>.makeStream(bufferingPolicy: .bufferingNewest(max(limit, 1)))

@@ -22,6 +22,8 @@ extension Redlock {
         let driver: Driver
         let ttl: Nanoseconds
         let state: LeaseState
+        /// The claim of an adopted lease. Set before the holder gets the lease, and never changed.
+        var claim: TicketClaim?
         /// The fencing token; zero if the lease has none.
         fileprivate var storedToken: Int64 { state.withLock { $0.fencingToken } }
         var session: SessionID { state.withLock { $0.session } }
@@ -46,7 +48,9 @@ extension Redlock {
         static func id(of ownerID: OwnerID) -> String { String(ownerID.description.prefix(idDigits)) }
 
         deinit {
-            if !state.releaseBegun { driver.post(.drop(session)) }
+            guard !state.releaseBegun else { return }
+            state.stepDown(RedlockError(.lost, "the lease was deallocated without a release", resource: resource))
+            driver.post(.drop(session))
         }
     }
 }
@@ -149,6 +153,9 @@ extension Redlock.Lease {
     ///
     /// Unless this process is paused, the client reports a loss ahead of the lease's expiry.
     /// ``Redlock/Configuration/lossMargin`` sets how far ahead. A lost lease cannot be extended.
+    ///
+    /// A task that calls this function keeps the lease alive, and so renewed. To watch a lease in the background, use
+    /// ``onLoss(_:)``.
     @discardableResult
     public func waitForLoss() async -> RedlockError? {
         let promise = ReplyPromise<RedlockError?>()
@@ -157,6 +164,17 @@ extension Redlock.Lease {
         // If this task is cancelled, still return the `loss` if there is one. Losing a lease cancels the holder's task,
         // so the loss may be the cause of the cancellation.
         return await promise.waitCancellably(on: driver.time, or: { loss })
+    }
+
+    /// Calls `handler` in a new task if the lease is lost before it is released. See ``waitForLoss()`` for the timing.
+    ///
+    /// This does not keep the lease alive, unless `handler` captures it. So if your work throws and drops the lease,
+    /// renewal stops and the lock expires. The handler is then called too, in case any work is still running.
+    public func onLoss(_ handler: @escaping @Sendable (RedlockError) async -> Void) {
+        state.onLoss { loss in
+            guard let loss else { return }
+            Task { @concurrent in await handler(loss) }
+        }
     }
 }
 
@@ -191,6 +209,7 @@ extension Redlock.Lease {
         guard !state.releaseBegun else {
             throw RedlockError(.released, ExtensionRefusal.Reason.released.message, resource: resource)
         }
+        if ttl > self.ttl { try await claim?.extend(covering: ttl) }
         let promise = ReplyPromise<Result<Instant, RedlockError>>()
         let outcome = await promise.wait(on: driver.time) {
             driver.post(.extend(session, resource, ttl, promise))
@@ -227,5 +246,6 @@ extension Redlock.Lease {
             }
         }
         driver.callerContinues()
+        await claim?.release()
     }
 }

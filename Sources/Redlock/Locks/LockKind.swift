@@ -4,8 +4,8 @@ extension Redlock {
     /// The kind of lock: exclusive, fenced, shared, or a semaphore permit.
     ///
     /// ```swift
-    /// let reader = try await redlock.acquire("catalogue", .shared, waitingUpTo: .seconds(5))
-    /// let licence = try await redlock.tryAcquire("licences", .permit(of: 10))
+    /// try await redlock.withLock("catalogue", .shared, waitingUpTo: .seconds(5)) { _ in try await report() }
+    /// try await redlock.withLock("licences", .permit(of: 10), waitingUpTo: .seconds(5)) { _ in try await report() }
     /// ```
     ///
     /// An exclusive lock can cover several resources: see ``Resource``.
@@ -72,8 +72,8 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// The minimum applies once the caller has the lease, even if its work fails. Choose a minimum that is shorter than
     /// the job's period: if the two are equal, the next run finds the lock still held.
     ///
-    /// If this process dies before the release, the lock expires after its TTL. A node that loses its data also loses
-    /// the hold.
+    /// The hold is stored before the caller gets the lease, so it lasts even if this process dies. It ends early if a
+    /// quorum of nodes loses its data.
     ///
     /// - Parameter minimum: The minimum hold time, measured from acquisition: zero to 366 days.
     public static func exclusive(holdingAtLeast minimum: Duration) -> Self {

@@ -52,7 +52,14 @@ extension Redlock {
 }
 
 extension Redlock.Lease {
-    /// Records that the work has started, which activates the lock's minimum hold time.
+    /// Renews the lease on every node that is not down, which makes its keys last for the minimum hold. If that fails,
+    /// the next renewal or the release stores the hold.
+    func storeMinimumHold() async {
+        _ = try? await extend()
+        await waitForSlowerNodes()
+    }
+
+    /// Records that the work has started, so that the release keeps the minimum hold.
     package func beginWork(_ kind: LockKind<some Lease>) {
         guard kind.hasMinimumHold else { return }
         state.withLock { $0.hasMinimumHold = true }

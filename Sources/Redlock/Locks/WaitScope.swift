@@ -1,3 +1,4 @@
+internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
 
@@ -30,22 +31,44 @@ extension Redlock {
             try? await signal()
             if !Task.isCancelled { scope.end() }
         }
-        let outer = WaitScope.current
-        let registration = outer?.add { scope.end() }
-        defer {
-            watcher.cancel()
-            outer?.remove(registration)
-        }
+        defer { watcher.cancel() }
         do {
-            try await WaitScope.$current.withValue(scope) {
-                _ = isolation
-                try await operation()
-            }
+            try await scope.run(operation, isolation: isolation)
         } catch is CancellationError where scope.hasEnded && !Task.isCancelled {}
+    }
+
+    /// Runs `operation`, and makes it stop waiting for locks after `limit`, even while nodes are slow or in quarantine.
+    /// A body that already holds its lock is not interrupted.
+    ///
+    /// ```swift
+    /// try await redlock.withWaitsEnding(after: .seconds(2)) {
+    ///     try await redlock.withLock("invoice:42", waitingUpTo: .seconds(1)) { _ in try await charge() }
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - limit: The time from now until the waits end.
+    ///   - isolation: The caller's actor. Keep the default.
+    ///   - operation: The code that acquires locks.
+    /// - Returns: The value that `operation` returned.
+    /// - Throws: ``RedlockError`` with the code `unavailable` if the limit has ended a wait. Otherwise the error of
+    ///   `operation`.
+    public func withWaitsEnding<Value>(
+        after limit: Duration, isolation: isolated (any Actor)? = #isolation, _ operation: () async throws -> Value
+    ) async throws -> Value {
+        let scope = WaitScope()
+        let timer = Sleep(until: deadline(after: limit)) { scope.end() }
+        driver.post(.sleep(timer))
+        defer { driver.post(.cancelSleep(timer)) }
+        do {
+            return try await scope.run(operation, isolation: isolation)
+        } catch is CancellationError where scope.hasInterrupted && !Task.isCancelled {
+            throw RedlockError(.unavailable, "the lock was not acquired within the limit of \(limit)")
+        }
     }
 }
 
-/// The scope of one call of ``Redlock/withWaitsEnding(when:isolation:_:)``. Ending the scope interrupts all waits
+/// The scope of one call of `withWaitsEnding`. Ending the scope interrupts all waits
 /// inside it, as task cancellation would.
 final class WaitScope: Sendable {
     /// The scope of the current task. Nil inside a lock's body, so that a running body can still acquire other locks.
@@ -53,6 +76,7 @@ final class WaitScope: Sendable {
 
     private struct State {
         var hasEnded = false
+        var hasInterrupted = false
         var count = 0
         var handlers: [Int: @Sendable () -> Void] = [:]
     }
@@ -61,12 +85,28 @@ final class WaitScope: Sendable {
 
     var hasEnded: Bool { state.withLock { $0.hasEnded } }
 
+    /// Whether the end of the scope has stopped a call. If not, a `CancellationError` comes from the user's own code.
+    var hasInterrupted: Bool { state.withLock { $0.hasInterrupted } }
+
+    /// Runs `operation` in this scope, which also ends if the enclosing scope does.
+    func run<Value>(_ operation: () async throws -> Value, isolation: isolated (any Actor)?) async throws -> Value {
+        let outer = Self.current
+        let registration = outer?.add { self.end() }
+        defer { outer?.remove(registration) }
+        return try await Self.$current.withValue(self) {
+            _ = isolation
+            return try await operation()
+        }
+    }
+
     /// Whether the current task was cancelled, or its scope has ended.
     static var isInterrupted: Bool { Task.isCancelled || current?.hasEnded == true }
 
     /// Throws if the task is cancelled, or its scope has ended.
     static func check() throws {
-        if isInterrupted { throw CancellationError() }
+        guard isInterrupted else { return }
+        current?.state.withLock { $0.hasInterrupted = true }
+        throw CancellationError()
     }
 
     /// Suspends the task like ``Suspension/wait(on:onCancel:_:)``, and calls `interrupt` if the task is cancelled or

@@ -83,7 +83,7 @@ enum TicketCommands {
     @MainThread
     private static func extend(_ arguments: Arguments) async throws -> Int32 {
         try await withTicket(arguments) { redlock, ticket in
-            let lease = try await redlock.adopt(ticket, autoRenew: false)
+            let lease = try await redlock.extend(ticket, autoRenew: false)
             await lease.waitForSlowerNodes()
             do throws(RedlockError) {
                 try await TicketCheck(ticket.resource, ttl: ticket.ttl, of: redlock)?.waitUntilKept(lease)

@@ -32,6 +32,9 @@ package struct Command: Hashable, Sendable {
     /// Whether this command releases a key that another process may have set, as when an operator breaks a lock. In
     /// that case we do not know the holder's label, and the other process may still be renewing the key.
     package var isForeign = false
+    /// Set if the command renews a lock with a ``MinimumHold``: the milliseconds of the verb's time that the lease
+    /// needs. The remaining time only keeps the hold. A store that restarts TTLs, as etcd does, needs the difference.
+    package var leaseTime: Int32?
 
     package init(
         _ operation: Operation, key: [UInt8], ownerID: OwnerID, mode: Mode = .exclusive, entry: WaitQueue.Entry? = nil

@@ -34,10 +34,11 @@ extension LockSession {
         }
         let milliseconds = renewal.ttl.millisecondsRoundedUp
         let purpose = Purpose.extend(id, round: renewal.round)
-        let extend = command(.extend(milliseconds: milliseconds))
+        let extend = renewalCommand(Verb.extend, milliseconds: milliseconds, at: effects.now)
         var failed = effects.send(extend, to: nodes.subtracting(reclaimed), purpose: purpose).failed
         if !reclaimed.isEmpty {
-            failed += effects.send(command(.repair(milliseconds: milliseconds)), to: reclaimed, purpose: purpose).failed
+            let repair = renewalCommand(Verb.repair, milliseconds: milliseconds, at: effects.now)
+            failed += effects.send(repair, to: reclaimed, purpose: purpose).failed
         }
         effects.reportVotes(failed, of: id)
         carryOut(machine.recordRenewalFailures(failed, at: &effects.context), effects: &effects)
@@ -57,7 +58,7 @@ extension LockSession {
         }
         switch reclaim.action(for: vote, reply: reply, at: effects.context) {
         case .setKey(let milliseconds):
-            let command = command(.repair(milliseconds: milliseconds))
+            let command = renewalCommand(Verb.repair, milliseconds: milliseconds, at: effects.now)
             for (_, failure) in effects.send(command, to: NodeSet(node), purpose: .extend(id, round: round)).failed {
                 recordRenewalVote(.failed(failure), reply: nil, from: node, round: round, effects: &effects)
             }
@@ -129,7 +130,7 @@ extension LockSession {
 
     private mutating func repairIfDue(effects: inout Effects) {
         guard let repair = repairs.takeDue(for: machine.lease, keys: keys, at: &effects.context) else { return }
-        let command = command(.repair(milliseconds: repair.milliseconds))
+        let command = renewalCommand(Verb.repair, milliseconds: repair.milliseconds, at: effects.now)
         machine.recordSent(to: effects.send(command, to: repair.nodes, purpose: .repair(id, round: keys.round)).asked)
     }
 

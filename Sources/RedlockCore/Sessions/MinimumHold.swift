@@ -1,8 +1,14 @@
-/// Keeps the key on the nodes after the release, until the minimum hold time has passed.
+/// Keeps the key on the nodes until the minimum hold time has passed, even if the holder has released the lock or died.
 ///
-/// Instead of deleting the key, the release sets the key to expire at the end of the minimum hold. If that fails, the
-/// key may expire early, and another client may repeat the work. The rule: *retry the release until a quorum has kept
-/// the key, for at most one TTL.* Any two quorums share a node, so no other client can then acquire the lock.
+/// If the key expires early, another client may repeat the work. There are two rules:
+///
+/// 1. *Each renewal keeps the key at least until the hold ends*, and the holder renews once before its work begins. The
+///    acquire itself uses the plain TTL, so that the key of a failed attempt cannot block the lock for the whole hold.
+/// 2. *The release sets the key to expire when the hold ends. It is retried until a quorum has kept the key, for at most
+///    one TTL.* Any two quorums share a node, so no other client can then acquire the lock.
+///
+/// For example, a job with a hold of 14 minutes starts at 0 s, and its machine dies at 10 s. The lease would have ended
+/// at 40 s, but the keys stay until 840 s.
 struct MinimumHold: Sendable {
     /// The end of the minimum hold time, at which the key expires. Set only if the release keeps the key.
     private(set) var end = Instant.distantPast
@@ -44,5 +50,18 @@ struct MinimumHold: Sendable {
         if policy.quorum.isMet(by: release.hadKey) { return true }
         let isHopeless = policy.quorum.isOutOfReach(without: release.confirmed.subtracting(release.hadKey))
         return isHopeless && release.hasAllVotes(policy) ? false : nil
+    }
+}
+
+extension LockSession {
+    /// Builds a command that renews or restores the key for `milliseconds`, or for the rest of the minimum hold if that
+    /// is longer. The lease's validity does not depend on the hold.
+    func renewalCommand(_ verb: (Int64) -> Verb, milliseconds: Int64, at now: Instant) -> Command {
+        guard let length = request.minimumHold else { return command(verb(milliseconds)) }
+        let leaseTime = max(milliseconds, max(keys.latest.expiry - now, .zero).millisecondsRoundedUp)
+        var command = command(
+            verb(max(leaseTime, max(machine.lease.start + length - now, .zero).millisecondsRoundedUp)))
+        command.leaseTime = Int32(clamping: leaseTime)
+        return command
     }
 }

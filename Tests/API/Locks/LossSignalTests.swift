@@ -27,6 +27,24 @@ struct LossSignalTests {
         await redlock.shutdown()
     }
 
+    @Test("onLoss reports a loss, and does not keep a dropped lease", arguments: [true, false])
+    func handler(isDropped: Bool) async throws {
+        let nodes = InMemoryNodes(1, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        let (losses, continuation) = AsyncStream<RedlockError>.makeStream()
+        var lease: Lease? = try await redlock.acquire("job", waitingUpTo: .zero)
+        lease?.onLoss { continuation.yield($0) }
+        if isDropped { lease = nil } else { nodes.cutOff(redlock) }
+        await clock.advance(by: .seconds(31))
+        #expect(await losses.first { _ in true }?.code == .lost)
+        #expect(!nodes.isHeld("job"))
+        nodes.reconnect(redlock)
+        await lease?.release()
+        await clock.advance(by: .seconds(10))
+        try await redlock.withLock("job", waitingUpTo: .zero) { _ in }
+        await redlock.shutdown()
+    }
+
     @Test("waitForLoss returns the loss as soon as a manual clock passes the time of the loss")
     func waiter() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1, clock: clock))

@@ -86,6 +86,30 @@ struct PastedJobTests {
         withExtendedLifetime(folder) {}
     }
 
+    /// The lines of the README and the guide that run a program under a lock, from `run` to `--`.
+    private static let runLines = ["README.md", "docs/getting-started.md", "docs/guides/jobs.md"]
+        .flatMap(TextFile.lines).filter { $0.hasPrefix("    ") }
+        .compactMap { $0.firstMatch(of: #/redlock run (?:--node \S+ )?(.*? )-- /#).map { String($0.1) } }
+
+    @Test(
+        "Each printed `redlock run` reports a failure or SIGTERM, and leaves no lock", arguments: runLines,
+        [false, true])
+    func failure(line: String, isTerminated: Bool) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        // A scheduled run would be retried for minutes.
+        let options = line.contains(/--schedule|--every/) ? "--attempts 1 " : ""
+        let program = try cluster.start("exec $RUN \(options)\(line) -- sh -c 'echo begins; read x; exit 3'")
+        await program.skip(to: "begins")
+        let name = String(try #require(line.split(separator: " ").last))
+        #expect(cluster.hasKey(name))
+        if isTerminated {
+            program.process.signal(SIGTERM)
+            try await eventually("it ends") { hasEnded(program.process.id) }
+        }
+        await program.expect(end: isTerminated ? .signalled(SIGTERM) : .exited(3))
+        #expect(cluster.hasKey(name) == line.contains("--at-least"))
+    }
+
     @Test("The check for a leader fails unless the lock is held")
     func noLeader() async throws {
         let cluster = try await startCluster(nodes: 1)

@@ -345,7 +345,7 @@ struct EtcdTests {
         let ticket = try await clients[0].acquire("resource", ttl: Self.ttl, waitingUpTo: .zero).detach()
         // An adoption may take only 3 s, which 16 contenders can exceed on a busy machine. An extension has more time.
         var leases: [Redlock.Lease] = []
-        for client in clients { leases.append(try await client.adopt(ticket, autoRenew: false)) }
+        for client in clients { leases.append(try await client.extend(ticket, autoRenew: false)) }
         try await withThrowingTaskGroup { group in
             for lease in leases {
                 group.addTask {
@@ -380,7 +380,7 @@ struct EtcdTests {
         }
         let ticket = try await rival.acquire("shared", ttl: Self.ttl, waitingUpTo: .zero).detach()
         let (ours, theirs) = (
-            try await redlock.adopt(ticket, autoRenew: false), try await rival.adopt(ticket, autoRenew: false)
+            try await redlock.extend(ticket, autoRenew: false), try await rival.extend(ticket, autoRenew: false)
         )
         let other = try await redlock.acquire("other", ttl: Self.ttl, waitingUpTo: .seconds(60))
         // A vote has 4 s, which is five round trips.

@@ -35,6 +35,18 @@ struct MinimumHoldTests {
         await other.shutdown()
     }
 
+    @Test("The hold is on every node before the work begins, so it outlasts a crash", arguments: Store.available)
+    func beforeWork(store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        let redlock = try nodes.client()
+        try await redlock.withLock("job", .exclusive(holdingAtLeast: .seconds(600)), waitingUpTo: .seconds(60)) {
+            lease in
+            #expect(nodes.allSatisfy { $0.lifetime(of: "job") > .seconds(300) })
+            #expect(lease.remaining <= .seconds(60))
+        }
+        await redlock.shutdown()
+    }
+
     @Test("A minimum hold that is over lets a waiting client in", arguments: Store.all)
     func minimumHoldEnds(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)

@@ -64,7 +64,8 @@ private struct Wire {
     private mutating func answer(_ request: EtcdQueue.Request) {
         switch request {
         case .grant(_, let seconds): queue.endGrant(seconds)
-        case .timeToLive(let lease): if answersQuestions { queue.endQuestion(about: lease, seconds: 2) }
+        case .timeToLive(let lease):
+            if answersQuestions { queue.endQuestion(about: lease, seconds: 2, at: now * 1_000_000) }
         case .transaction where revocations > 0:
             revocations -= 1
             queue.failTransaction(.other, reason: "lease not found", isLeaseMissing: true, at: now * 1_000_000)

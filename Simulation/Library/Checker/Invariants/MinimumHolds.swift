@@ -1,12 +1,12 @@
 import RedlockCore
 
-/// Checks that no client acquires a lock until the previous holder's minimum hold has ended, and that a holder whose
-/// work never started leaves no minimum hold.
+/// Checks that no client acquires a lock until the previous holder's minimum hold has ended, even if that holder has
+/// died, and that a release leaves no minimum hold if the work never started.
 struct MinimumHolds: Monitor {
     let readsTraffic = true
     /// The attempts whose holders have started their work.
     private var worked: Set<Int32> = []
-    /// For each attempt, the nodes on which the release kept the key for a minimum hold.
+    /// For each attempt, the nodes on which a renewal or the release kept the key for a minimum hold.
     private var keptOn: [Int32: NodeSet] = [:]
     /// The last minimum hold of each resource.
     private var holds: [Int: (attempt: Int32, until: Int64)] = [:]
@@ -19,10 +19,13 @@ struct MinimumHolds: Monitor {
             findings.expect(
                 worked.contains(command.attempt), .minimumHold,
                 else: "\(run.name(command.attempt)) left a minimum hold, although its work never began")
-        case .after(.released(let caller)):
+        case .after(.executed(let command)) where command.isGranted && command.ttl != nil && !command.isAcquire:
+            keptOn[command.attempt, default: NodeSet()].insert(command.node)
+        case .after(.extended(let caller, _)), .after(.released(let caller)):
             // Enforce the minimum hold only if there was no fault, because otherwise the release may not have reached a
             // quorum.
-            guard let lease = run.lease(of: caller), let minimum = lease.request.minimumHold, lease.ending == .released,
+            guard let lease = run.lease(of: caller), let minimum = lease.request.minimumHold,
+                lease.ending == nil || lease.ending == .released,
                 worked.contains(lease.attempt), run.anyFault.isQuiet(since: lease.start)
             else { return }
             // Allow the minimum hold to end slightly early, because clocks drift and Redis rounds to whole

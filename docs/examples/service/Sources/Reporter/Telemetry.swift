@@ -25,6 +25,7 @@ struct Telemetry: Service {
             }
             if let held = event.held { Timer(label: "redlock.hold.duration.seconds").record(duration: held) }
         }
+        // The events end with the client. A service must not return before its own turn to shut down.
         try await gracefulShutdown()
     }
 

@@ -1,0 +1,207 @@
+internal import RedlockCore
+internal import RedlockPlatform
+
+// Passing a lease to another process.
+
+extension Redlock.Lease {
+    /// Ends the lease in this process and leaves the lock held, for another process to adopt.
+    ///
+    /// The lease is extended first, and is not renewed after that. If no process adopts the ticket within the TTL of
+    /// that extension, the lock expires. After this call, the lease behaves as if it had been released.
+    ///
+    /// The call also waits for the slower nodes to answer or time out, for at most a tenth of the TTL. A cancelled task
+    /// stops waiting and still gets the ticket.
+    ///
+    /// No process restores a ticket's key, and the quarantine covers only a TTL of up to 60 s. With a longer TTL, the
+    /// call therefore waits up to 10 s until a quorum has the key on disk and on its replicas, and cannot evict it.
+    /// Redis needs `appendonly yes` for that. The check is skipped if you have set
+    /// ``Redlock/Configuration/quarantine``. If the check fails, this process still holds the lease.
+    ///
+    /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not
+    ///   be extended, or with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.
+    ///   If the nodes cannot keep the key, the code is `invalidArgument`, and if they do not in time, `unavailable`.
+    public func detach() async throws(RedlockError) -> Redlock.LeaseTicket {
+        guard mode == .exclusive, !state.withLock({ $0.hasMinimumHold }) else {
+            throw RedlockError(
+                .invalidArgument,
+                "only an exclusive lock on one resource, with no minimum hold, can be converted to a ticket",
+                resource: resource)
+        }
+        try await extend()
+        await waitForSlowerNodes()
+        try await TicketCheck(resource, ttl: Duration(ttl), of: redlock)?.waitUntilKept(self)
+        return try await detachWithoutExtension()
+    }
+
+    /// Waits up to a tenth of the TTL for the slower nodes to set or extend the lease's key too.
+    ///
+    /// No client restores a detached lease's key. If the process exited before a slow node got the key, the lock might
+    /// not survive the failure of another node.
+    package func waitForSlowerNodes() async {
+        // Use a read as a barrier: each node replies in order, so the read finishes after the lease's commands.
+        var read = AdminRequest.read([redlock.configuration.keyPrefixBytes + resource.bytes])
+        read.latestEnd = driver.clock.now() + ttl / 10
+        let promise = ReplyPromise<[AdminRequest.Answers]>()
+        _ = await promise.waitCancellably(on: driver.time, or: { [] }) { driver.post(.adminRequest(read, promise)) }
+    }
+
+    /// Converts the lease into a ticket, like `detach()`, but does not extend the lease first. Use this only for a
+    /// lease that was just granted or extended.
+    package func detachWithoutExtension() async throws(RedlockError) -> LeaseTicket {
+        let promise = ReplyPromise<Bool>()
+        guard await promise.wait(on: driver.time, { driver.post(.detach(session, promise)) }) else {
+            throw loss ?? RedlockError(.released, "the lease was released", resource: resource)
+        }
+        await claim?.release()
+        return LeaseTicket(self)
+    }
+}
+
+extension Redlock {
+    /// Converts a ticket into a lease: extends the lock's keys, and returns once a quorum of nodes has confirmed the
+    /// extension.
+    ///
+    /// One process at a time can adopt a ticket, so a queue may deliver it twice. The adopter holds a second lock for
+    /// that purpose, until it releases or detaches the lease. The call does not wait for another adopter, but
+    /// [slow nodes and a quarantine](<doc:Locking#When-nodes-are-slow-or-down>) delay it as they delay any request.
+    /// Cancellation does not interrupt it.
+    ///
+    /// A failure releases nothing, so you can retry until the ticket's TTL expires. Use the same nodes and key prefix as
+    /// the ``Redlock`` that created the ticket.
+    ///
+    /// - Parameters:
+    ///   - ticket: The ticket that ``Lease/detach()`` returned.
+    ///   - autoRenew: Whether the lease is renewed until it is released.
+    /// - Throws: ``RedlockError`` with the code `heldByAnother` if the ticket is adopted already, `lost` if its lease
+    ///   has ended, or `unavailable` if too few nodes answered. The code is `invalidArgument` if the ticket's key prefix is not this client's, or if the ticket
+    ///   needs a larger quorum than this client uses. Other possible codes are `expired` and `shutDown`.
+    public func adopt(_ ticket: LeaseTicket, autoRenew: Bool = true) async throws(RedlockError) -> Lease {
+        let key = try key(of: ticket)
+        let claim: TicketClaim
+        do { claim = try await TicketClaim(on: ticket, by: self) } catch {
+            throw await isOver(ticket, key: key) ? RedlockError(endOf: ticket) : error
+        }
+        do {
+            let lease = try await extend(ticket, autoRenew: autoRenew)
+            claim.attach(to: lease)
+            return lease
+        } catch {
+            await claim.release()
+            throw error
+        }
+    }
+
+    /// Extends the keys of a ticket, and returns a lease for them. The ticket may also be adopted, so this lease does
+    /// not entitle the caller to work.
+    package func extend(_ ticket: LeaseTicket, autoRenew: Bool) async throws(RedlockError) -> Lease {
+        let key = try key(of: ticket)
+        let request = LockRequest()
+        let driver = driver(for: key)
+        var details = plainRequest
+        details.key = key
+        details.ttl = Nanoseconds(ticket.ttl)
+        details.deadline = driver.clock.now()
+        details.maximumAttempts = 1
+        details.autoRenew = autoRenew
+        driver.post(
+            .adopt(request, ticket.resource, details, Adoption(ticket.ownerID, fencingToken: ticket.fencingToken)))
+        // Ignore cancellation, so that a cancelled task also gets the lease. Cancelling the adoption would either
+        // release the lock, or leave the caller unsure whether the lock is still held.
+        await Suspension.wait(on: driver.time) { request.suspend($0) }
+        do throws(RedlockError) {
+            return try request.takeLease(Lease.self, of: ticket.resource, ttl: details.ttl, from: self, driver: driver)
+        } catch {
+            guard error.code == .heldByAnother else { throw error }
+            guard await isOver(ticket, key: key) else {
+                throw RedlockError(
+                    .unavailable,
+                    "too few nodes extended the ticket's lease; it may still be held, so retry",
+                    resource: ticket.resource, votes: error.votes)
+            }
+            throw RedlockError(endOf: ticket, votes: error.votes)
+        }
+    }
+
+    /// Releases the lock of a ticket: deletes its key on each node where the key still has the ticket's owner ID.
+    ///
+    /// The call is safe to retry, and never extends the lock. It uses the ticket's key prefix, and waits for the
+    /// replies to at most two commands (see ``Configuration/nodeTimeout``). Quarantined nodes count towards the quorum.
+    ///
+    /// - Returns: False if the lock was already expired, lost or released. Another client may have acquired the lock
+    ///   meanwhile.
+    /// - Throws: ``RedlockError`` with the code `unavailable` if no quorum of the ticket's nodes confirmed that the key
+    ///   is gone.
+    @discardableResult
+    public func release(_ ticket: LeaseTicket) async throws(RedlockError) -> Bool {
+        let origin = ticket.origin
+        let key = origin.keyPrefix + ticket.resource.bytes
+        let reports = await readKeys(at: [key])[0]
+        let votes = zip(await driver(for: key).adminRequest(.release(key: key, ownerID: ticket.ownerID)), reports).map {
+            answers, report -> Vote in
+            if let answer = answers.all.first { return answer.vote }
+            // The node did not reply to the release. If the read above also failed on this node, report the read's
+            // error, because that error explains why there is no connection.
+            if case .failure(let failure) = report { return .failed(failure) }
+            return .failed(answers.failure ?? .timedOut)
+        }
+        let deleted = votes.count { $0 == .granted }
+        let confirming = zip(databases, votes).filter { $1 == .granted || $1 == .missing }.map(\.0)
+        guard origin.isFreed(by: confirming, deleted: deleted) else {
+            throw RedlockError(
+                .unavailable,
+                "too few of the ticket's nodes confirmed the release; the lock may last for the rest of its ttl",
+                resource: ticket.resource, votes: driver.votes(votes))
+        }
+        let lacking = zip(databases, votes).filter { $1 == .missing }.map(\.0)
+        return !origin.isFreed(by: lacking, deleted: 0)
+    }
+
+    /// Whether the ticket's node lists differ from this client's. Two addresses of one server count as different nodes.
+    package func hasOtherNodes(than ticket: LeaseTicket) -> Bool {
+        ticket.origin.lists != TicketOrigin(self).lists
+    }
+
+    /// Whether the ticket's lease has certainly ended: the nodes that still have its key do not form a quorum. A node
+    /// that does not answer is assumed to have the key. While nodes are being replaced, a quorum must be ruled out in
+    /// both the old and the new node list.
+    private func isOver(_ ticket: LeaseTicket, key: [UInt8]) async -> Bool {
+        guard ticket.origin.sharesList(with: self) else { return false }
+        let keys = await readKeys(at: [key])[0].map { try? $0.get() }
+        let possible = NodeSet(first: keys.count).filter {
+            keys[$0] == nil || keys[$0]?.value?.owner?.ownerID == ticket.ownerID
+        }
+        return !majority.isMetInOneList(by: possible)
+    }
+
+    /// Returns the key of the ticket's lock. Throws if this client's settings do not fit the ticket.
+    private func key(of ticket: LeaseTicket) throws(RedlockError) -> [UInt8] {
+        let key = try configuration.key(of: ticket.resource)
+        try checkOrigin(of: ticket)
+        try configuration.checkTTL(ticket.ttl, of: ticket.resource)
+        return key
+    }
+
+    private func checkOrigin(of ticket: LeaseTicket) throws(RedlockError) {
+        let origin = ticket.origin
+        guard origin.keyPrefix == configuration.keyPrefixBytes else {
+            throw RedlockError(
+                .invalidArgument,
+                "the ticket was issued with the key prefix '\(origin.keyPrefix.printable)'; use the same prefix",
+                resource: ticket.resource)
+        }
+        guard quorum >= origin.quorum || origin.sharesList(with: self) else {
+            throw RedlockError(
+                .invalidArgument,
+                "the ticket needs a quorum of \(origin.quorum) nodes, but this client's quorum is \(quorum); use the same nodes",
+                resource: ticket.resource)
+        }
+    }
+}
+
+extension RedlockError {
+    fileprivate init(endOf ticket: LeaseTicket, votes: [NodeVote] = []) {
+        self.init(
+            .lost, "the ticket's lease has expired, was released, or was lost by the nodes", resource: ticket.resource,
+            votes: votes)
+    }
+}

@@ -1,0 +1,70 @@
+import Redlock
+import RedlockTestSupport
+import RedlockTesting
+import Testing
+
+@Suite("A ticket that is delivered twice", .timeLimit(.minutes(2)), .throttled(.tasks))
+struct TicketClaimTests {
+    private let clock = ManualClock()
+    private let nodes: InMemoryNodes
+    private let first: Redlock
+    private let second: Redlock
+    private let ticket: LeaseTicket
+
+    init() async throws {
+        nodes = InMemoryNodes(3, clock: clock)
+        first = try Redlock(nodes: nodes)
+        second = try Redlock(nodes: nodes)
+        ticket = try await first.acquire("r", waitingUpTo: .zero).detach()
+    }
+
+    private func refusal(by client: Redlock) async -> RedlockError.Code? {
+        await #expect(throws: RedlockError.self) { try await client.adopt(ticket) }?.code
+    }
+
+    @Test("A second adoption fails for as long as the first lasts, and the release leaves no key")
+    func twice() async throws {
+        let lease = try await first.adopt(ticket)
+        await clock.advance(by: .seconds(100))
+        for client in [first, second] { #expect(await refusal(by: client) == .heldByAnother) }
+        #expect(await lease.release())
+        #expect(await refusal(by: second) == .lost)
+        #expect(nodes.allSatisfy { $0.keyCount == 0 })
+    }
+
+    @Test("After the adopter has detached the lease, another process can adopt it")
+    func passedOn() async throws {
+        let next = try await first.adopt(ticket).detach()
+        #expect(try await second.adopt(next).release())
+    }
+
+    @Test("The ticket of an adopter that is cut off expires before its claim", arguments: [nil, Duration.seconds(300)])
+    func cutOff(extension ttl: Duration?) async throws {
+        let lease = try await first.adopt(ticket)
+        await clock.advance(by: .seconds(4))
+        try await lease.extend(ttl: ttl)
+        nodes.cutOff(first)
+        while nodes.isHeld("r") {
+            #expect(await refusal(by: second) == .heldByAnother)
+            await clock.advance(by: .milliseconds(500))
+        }
+        #expect(await refusal(by: second) == .lost)
+    }
+
+    @Test("An adopter that loses its claim is told to stop")
+    func lostClaim() async throws {
+        let lease = try await first.adopt(ticket)
+        nodes.deleteKey("r:redlock-adopter-\(lease.id)")
+        await clock.advance(by: .seconds(6))
+        #expect(lease.loss?.code == .lost && lease.loss?.resource == "r")
+        await lease.release()
+    }
+
+    @Test("The ticket can still extend and release an adopted lock")
+    func printedTicket() async throws {
+        let lease = try await first.adopt(ticket)
+        _ = try await second.extend(ticket, autoRenew: false).detach()
+        #expect(try await second.release(ticket))
+        await lease.release()
+    }
+}
