@@ -9,6 +9,10 @@ extension Mutant {
                 "minimum-hold-ignored", summary: "a release deletes the keys though the minimum hold is not over",
                 killedBy: [.minimumHold], workload: { $0.use(as: .kept) }),
             patched(
+                "minimum-hold-not-renewed",
+                summary: "the keys of a holder that dies expire before its minimum hold ends",
+                killedBy: [.minimumHold], workload: { $0.use(as: .kept) }),
+            patched(
                 "minimum-hold-without-work", summary: "a holder that is stopped with its grant leaves the minimum hold",
                 killedBy: [.minimumHold],
                 workload: { $0.use(as: .kept) }),

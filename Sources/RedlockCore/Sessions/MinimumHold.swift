@@ -58,7 +58,7 @@ extension LockSession {
     /// is longer. The lease's validity does not depend on the hold.
     func renewalCommand(_ verb: (Int64) -> Verb, milliseconds: Int64, at now: Instant) -> Command {
         guard let length = request.minimumHold else { return command(verb(milliseconds)) }
-        let leaseTime = max(milliseconds, max(keys.latest.expiry - now, .zero).millisecondsRoundedUp)
+        let leaseTime = max(milliseconds, (keys.latest.expiry - now).count / 1_000_000)
         var command = command(
             verb(max(leaseTime, max(machine.lease.start + length - now, .zero).millisecondsRoundedUp)))
         command.leaseTime = Int32(clamping: leaseTime)

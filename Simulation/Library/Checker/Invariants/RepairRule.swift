@@ -1,8 +1,8 @@
 import RedlockCore
 
 /// Checks that only the holder of a lease restores a missing key. Except for a reclaim after a data loss, the holder's
-/// last renewal must have succeeded, and the restored key must not outlive the other keys of the lease. Otherwise a
-/// repair could revive a lock that was free in between.
+/// last renewal must have succeeded, and the restored key must not outlive both the other keys of the lease and its
+/// minimum hold. Otherwise a repair could revive a lock that was free in between.
 struct RepairRule: Monitor {
     let readsTraffic = true
     /// For each attempt, the latest key expiry that a renewal or a reclaim has requested.
@@ -28,8 +28,11 @@ struct RepairRule: Monitor {
             findings.expect(
                 failedAt[lease.caller, default: 0] <= lease.renewedAt, .repair,
                 else: "\(lease.holder) sent a repair although its last renewal had failed")
+            // The rest of a minimum hold is rounded up to a millisecond.
+            let holdEnd = run[attempt: attempt].began + (lease.request.minimumHold ?? .zero) + .milliseconds(1)
             findings.expect(
-                run.time(of: client) + .milliseconds(milliseconds) <= expiry(of: attempt, in: run), .repair,
+                run.time(of: client) + .milliseconds(milliseconds) <= max(expiry(of: attempt, in: run), holdEnd),
+                .repair,
                 else: "\(lease.holder) sent a repair whose key would outlive the other keys of its lease")
         default: break
         }
