@@ -30,7 +30,9 @@ struct EtcdCommandPlan: Sendable {
         let leaseSeconds: Int64?
 
         func stored(for seconds: Int64, in context: Context) -> [UInt8] {
-            value + (context.date.map { EtcdHold(seconds: seconds, leaseSeconds: leaseSeconds, date: $0).stored } ?? [])
+            guard let date = context.date else { return value }
+            return value
+                + EtcdHold(seconds: seconds, leaseSeconds: leaseSeconds, date: date).stored(lease: context.lease)
         }
     }
 

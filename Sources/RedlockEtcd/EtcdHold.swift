@@ -25,19 +25,21 @@ struct EtcdHold: Hashable, Sendable {
         surplus = leaseSeconds.map { seconds - $0 } ?? Int64(Int32.max)
     }
 
-    /// Removes the hold from the value of a lock, and returns it; nil if the value has none.
-    init?(takingFrom value: inout [UInt8]) {
+    /// Removes the hold from the value of a lock, and returns it. Returns nil if the value has none, or if a renewal
+    /// without a hold has moved the key to another etcd lease since.
+    init?(takingFrom value: inout [UInt8], lease: Int64) {
         guard let start = value.firstIndex(of: Self.separator), OwnerID(value.prefix(OwnerID.digits)) != nil
         else { return nil }
         let numbers = value[(start + 1)...].split(separator: UInt8(ascii: " "))
             .map { UInt64(String(decoding: $0, as: UTF8.self)).flatMap { Int64(exactly: $0) } }
-        guard numbers.count == 2, let end = numbers[0], let surplus = numbers[1] else { return nil }
+        guard numbers.count == 3, let end = numbers[0], let surplus = numbers[1] else { return nil }
+        value.removeSubrange(start...)
+        guard numbers[2] == lease else { return nil }
         self.end = end
         self.surplus = surplus
-        value.removeSubrange(start...)
     }
 
-    var stored: [UInt8] { [Self.separator] + "\(end) \(surplus)".utf8 }
+    func stored(lease: Int64) -> [UInt8] { [Self.separator] + "\(end) \(surplus) \(lease)".utf8 }
 
     /// The seconds for which the lock is still held; zero or less if it counts as free.
     ///

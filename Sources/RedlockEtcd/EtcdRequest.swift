@@ -133,8 +133,8 @@ struct EtcdPair: Hashable, Sendable {
         guard let key = answer.bytes("key") else { return nil }
         self.key = key
         value = answer.bytes("value") ?? []
-        hold = EtcdHold(takingFrom: &value)
         lease = answer.integer("lease") ?? 0
+        hold = EtcdHold(takingFrom: &value, lease: lease)
         revision = answer.integer("mod_revision") ?? 0
     }
 }
