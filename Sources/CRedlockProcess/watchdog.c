@@ -36,6 +36,11 @@ struct cprocess_watchdog {
     atomic_bool is_finished;
 };
 
+// What the watchdog process knows. Set once, after the fork.
+static pid_t owner;
+static pid_t owner_group;
+static pid_t command;
+
 static long now(void) {
     struct timespec time;
     clock_gettime(boot_clock, &time);
@@ -99,14 +104,24 @@ static bool is_descendant(pid_t process) {
     return false;
 }
 
-// A process that is forked during the scan may be missed. The caller scans again after each exit of a child.
-static void kill_descendants(pid_t command) {
-    kill(-command, SIGKILL);
+// Whether the command's process group has members. Once it is empty, an unrelated process may get its ID.
+static bool has_command_group(void) {
+    static bool is_gone;
+    is_gone = is_gone || (kill(-command, 0) < 0 && errno == ESRCH);
+    return !is_gone;
+}
+
+// Kills each descendant with its process group, which catches a child that was forked during the scan. Zombies count,
+// because they still show their group. The caller scans again after each exit of a child.
+static void kill_descendants(void) {
+    if (has_command_group()) kill(-command, SIGKILL);
     DIR *processes = opendir("/proc");
     if (processes == NULL) return;
     for (struct dirent *entry; (entry = readdir(processes)) != NULL;) {
         pid_t process = atoi(entry->d_name);
-        if (is_descendant(process)) kill(process, SIGKILL);
+        if (!is_descendant(process)) continue;
+        pid_t group = getpgid(process);
+        kill(group > 1 && group != owner_group && group != getpgrp() ? -group : process, SIGKILL);
     }
     closedir(processes);
 }
@@ -115,20 +130,20 @@ static void kill_descendants(pid_t command) {
 
 // Waits for a signal. Returns false on timeout.
 //
-// The command expects its parent to be the owner, so a signal from the command's process group is passed on, even if
-// the sender has exited. Other senders, such as systemd, signal the owner themselves, and it must not get theirs twice.
-static bool take_signal(pid_t owner, pid_t command, sigset_t signals, long nanoseconds) {
+// The command expects its parent to be the owner, so a signal from a descendant is passed on, as is one whose sender has
+// exited. Other senders, such as systemd, signal the owner themselves, and it must not get their signal twice.
+static bool take_signal(sigset_t signals, long nanoseconds) {
     siginfo_t info;
     struct timespec limit = cprocess_timespec(nanoseconds);
     int number = cprocess_take_signal(&signals, &info, &limit);
     if (number < 0) return false;
-    pid_t group = getpgid(info.si_pid);
-    if (number != SIGCHLD && (group == command || group < 0) && getppid() == owner) kill(owner, number);
+    if (number == SIGCHLD || getppid() != owner) return true;
+    if (is_descendant(info.si_pid) || getpgid(info.si_pid) == command || getpgid(info.si_pid) < 0) kill(owner, number);
     return true;
 }
 
 // Reaps all exited children, and tells the owner if the command's status has changed.
-static void reap(struct cprocess_watchdog *shared, pid_t owner, pid_t command) {
+static void reap(struct cprocess_watchdog *shared) {
     shared->sequence++;
     bool has_changed = false;
     int latest = 0;
@@ -140,13 +155,13 @@ static void reap(struct cprocess_watchdog *shared, pid_t owner, pid_t command) {
         latest = WIFCONTINUED(status) ? cprocess_running : status;
     }
     // If prctl is forbidden, members of the command's group can be alive without being descendants.
-    shared->is_finished = child < 0 && kill(-command, 0) < 0 && errno == ESRCH;
+    shared->is_finished = !has_command_group() && child < 0;
     if (has_changed) {
         // The owner must get the signals that the command has sent before it learns of the command's exit.
         sigset_t others;
         sigfillset(&others);
         sigdelset(&others, SIGCHLD);
-        while (take_signal(owner, command, others, 0)) {}
+        while (take_signal(others, 0)) {}
         shared->status = latest;
     }
     shared->sequence++;
@@ -163,51 +178,63 @@ static void rename_process(void) {
     strncpy(line.words[0], CPROCESS_WATCHDOG_NAME, (size_t)(last + strlen(last) - line.words[0]));
 }
 
-// Makes the kernel send SIGCONT at the deadline and at the owner's death. That wakes this process even if it is stopped.
+static timer_t timer;
+static bool has_timer;
+
+// Makes the kernel send SIGCONT at the owner's death and at each alarm. That wakes this process even if it is stopped.
+static void request_wakeups(void) {
+    (void)prctl(PR_SET_PDEATHSIG, SIGCONT);
+    struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGCONT};
+    has_timer = timer_create(boot_clock, &event, &timer) == 0;
+}
+
 static void set_alarm(long deadline) {
-    static timer_t timer;
-    static bool has_timer;
-    if (!has_timer) {
-        (void)prctl(PR_SET_PDEATHSIG, SIGCONT);
-        struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGCONT};
-        has_timer = timer_create(boot_clock, &event, &timer) == 0;
-    }
     struct itimerspec time = {.it_value = cprocess_timespec(deadline)};
     if (has_timer) timer_settime(timer, TIMER_ABSTIME, &time, NULL);
 }
 #else
 static void rename_process(void) {}
+static void request_wakeups(void) {}
 static void set_alarm(long deadline) { (void)deadline; }
 #endif
 
-__attribute__((noreturn)) static void watch(struct cprocess_watchdog *shared, pid_t owner, pid_t command) {
+__attribute__((noreturn)) static void watch(struct cprocess_watchdog *shared) {
     sigset_t all;
     sigfillset(&all);
     while (true) {
-        reap(shared, owner, command);
+        reap(shared);
         if (shared->is_finished) _exit(0);
         long deadline = shared->deadline;
         long wait = deadline - now();
         if (wait <= 0) shared->has_expired = true;
-        if (!shared->has_expired) set_alarm(deadline);
-        if (shared->has_expired || getppid() != owner) kill_descendants(command);
-        take_signal(owner, command, all, shared->has_expired || wait > longest_wait ? longest_wait : wait);
+        if (shared->has_expired || getppid() != owner) {
+            kill_descendants();
+            wait = longest_wait;
+        } else {
+            set_alarm(deadline);
+        }
+        take_signal(all, wait < longest_wait ? wait : longest_wait);
     }
 }
 
-int cprocess_watchdog_fork(struct cprocess_watchdog *shared, pid_t owner, int report) {
+int cprocess_watchdog_fork(struct cprocess_watchdog *shared, pid_t parent, int report) {
+    owner = parent;
+    owner_group = getpgrp();
     // Leave the owner's process group, so that `kill -9 %1` and `timeout -s KILL` do not hit both processes.
     if (setpgid(0, 0) < 0) return errno;
     (void)cprocess_adopt_orphans();
-    pid_t command = fork();
+    rename_process();
+    command = fork();
     if (command < 0) return errno;
     if (command == 0) {
         shared->command = getpid();
         return 0;
     }
-    rename_process();
+    // The command does this too. Its group must exist before has_command_group is called, whichever process runs first.
+    (void)setpgid(command, command);
+    request_wakeups();
     close(report);
     // A copy of a socket would keep the owner's connection open after the owner has closed it.
     for (int descriptor = 0; descriptor < descriptor_limit; descriptor++) close(descriptor);
-    watch(shared, owner, command);
+    watch(shared);
 }

@@ -331,8 +331,10 @@ extension Redlock {
             try WaitScope.check()
             throw CancellationError()
         }
-        if kind.hasMinimumHold { await lease.storeMinimumHold() }
-        do { try WaitScope.check() } catch {
+        do {
+            try WaitScope.check()
+            if kind.hasMinimumHold { try await lease.storeMinimumHold() }
+        } catch {
             await lease.release()
             throw error
         }

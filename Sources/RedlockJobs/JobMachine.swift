@@ -68,6 +68,9 @@ package struct JobMachine: Sendable {
         runKey = RecordKey.run(request.run.name, of: lock)
     }
 
+    /// Whether the ``nodeRequest`` changes nothing, so that the holder may abandon it.
+    package var isReading: Bool { if case .reading = state { true } else { false } }
+
     package var nodeRequest: AdminRequest {
         var request: AdminRequest =
             switch state {
@@ -76,8 +79,8 @@ package struct JobMachine: Sendable {
             case .writing(let commands, _): .send(commands)
             }
         // After a failure, wait for all nodes instead of only the fastest quorum, which may fail again.
-        let isRead = if case .reading = state { true } else { false }
-        request.endsAtQuorum = !isRead && !hasFailedOnce
+        request.endsAtQuorum = !isReading && !hasFailedOnce
+        request.limitsWaitForMinority = true
         // When retrying, keep waiting for a quorum beyond the usual timeout. Otherwise every retry would time out on a
         // slow server.
         request.waitsForLateReplies = hasFailedOnce

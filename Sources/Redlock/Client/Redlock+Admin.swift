@@ -58,6 +58,17 @@ extension Driver {
         let promise = ReplyPromise<[AdminRequest.Answers]>()
         return await promise.wait(on: time) { post(.adminRequest(adminRequest, promise)) }
     }
+
+    /// Sends a request that only reads. Returns nil if the task is cancelled, or its ``WaitScope`` ends, before the
+    /// answers arrive.
+    func interruptibleRead(_ request: AdminRequest) async -> [AdminRequest.Answers]? {
+        let promise = ReplyPromise<[AdminRequest.Answers]>()
+        let scope = WaitScope.current
+        let registration = scope?.add { promise.answer([]) }
+        defer { scope?.remove(registration) }
+        let answers = await promise.waitCancellably(on: time, or: { [] }) { post(.adminRequest(request, promise)) }
+        return answers.isEmpty ? nil : answers
+    }
 }
 
 extension AdminRequest.Answers {

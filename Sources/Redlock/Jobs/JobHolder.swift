@@ -27,7 +27,7 @@ package struct JobHolder<Held: Lease>: Sendable {
     mutating func begin() async throws -> RunStart<Held>? {
         let deadline = clock.now() + lease.ttl
         while await lease.isValidAfterCheck() {
-            switch await askNodes() {
+            switch try await machine.isReading ? readNodes() : askNodes() {
             case .work(let attempt):
                 reportFindings()
                 report(attempt)
@@ -90,6 +90,14 @@ package struct JobHolder<Held: Lease>: Sendable {
 
     private mutating func askNodes() async -> JobMachine.Action {
         machine.receive(await lease.driver.adminRequest(machine.nodeRequest))
+    }
+
+    private mutating func readNodes() async throws -> JobMachine.Action {
+        guard let answers = await lease.driver.interruptibleRead(machine.nodeRequest) else {
+            try WaitScope.check()
+            throw CancellationError()
+        }
+        return machine.receive(answers)
     }
 
     private func backOff(isInterruptible: Bool) async {

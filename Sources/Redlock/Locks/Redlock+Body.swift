@@ -52,20 +52,6 @@ extension Redlock {
 }
 
 extension Redlock.Lease {
-    /// Renews the lease on every node that is not down, which makes its keys last for the minimum hold. If that fails,
-    /// the next renewal or the release stores the hold.
-    func storeMinimumHold() async {
-        _ = try? await extend()
-        await waitForSlowerNodes()
-    }
-
-    /// Records that the work has started, so that the release keeps the minimum hold.
-    package func beginWork(_ kind: LockKind<some Lease>) {
-        guard kind.hasMinimumHold else { return }
-        state.withLock { $0.hasMinimumHold = true }
-        driver.post(.beginWork(session))
-    }
-
     /// Releases the lock, and throws if the lease was lost. A client shutdown causes an error only if the lease has
     /// also expired.
     package func releaseAfterWork() async throws(RedlockError) {

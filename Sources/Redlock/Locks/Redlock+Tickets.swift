@@ -41,8 +41,7 @@ extension Redlock.Lease {
         // Use a read as a barrier: each node replies in order, so the read finishes after the lease's commands.
         var read = AdminRequest.read([redlock.configuration.keyPrefixBytes + resource.bytes])
         read.latestEnd = driver.clock.now() + ttl / 10
-        let promise = ReplyPromise<[AdminRequest.Answers]>()
-        _ = await promise.waitCancellably(on: driver.time, or: { [] }) { driver.post(.adminRequest(read, promise)) }
+        _ = await driver.interruptibleRead(read)
     }
 
     /// Converts the lease into a ticket, like `detach()`, but does not extend the lease first. Use this only for a
@@ -62,9 +61,11 @@ extension Redlock {
     /// extension.
     ///
     /// One process at a time can adopt a ticket, so a queue may deliver it twice. The adopter holds a second lock for
-    /// that purpose, until it releases or detaches the lease. The call does not wait for another adopter, but
-    /// [slow nodes and a quarantine](<doc:Locking#When-nodes-are-slow-or-down>) delay it as they delay any request.
-    /// Cancellation does not interrupt it.
+    /// that purpose, until it releases or detaches the lease. If the adopter dies, the ticket cannot be adopted
+    /// again: its lock expires, or ``release(_:)`` frees it.
+    ///
+    /// The call does not wait for another adopter. It waits until a quarantine ends, and keeps the ticket alive
+    /// meanwhile. Cancellation does not interrupt it.
     ///
     /// A failure releases nothing, so you can retry until the ticket's TTL expires. Use the same nodes and key prefix as
     /// the ``Redlock`` that created the ticket.
@@ -82,7 +83,7 @@ extension Redlock {
             throw await isOver(ticket, key: key) ? RedlockError(endOf: ticket) : error
         }
         do {
-            let lease = try await extend(ticket, autoRenew: autoRenew)
+            let lease = try await takeOver(ticket, key: key, autoRenew: autoRenew)
             claim.attach(to: lease)
             return lease
         } catch {
@@ -95,6 +96,11 @@ extension Redlock {
     /// not entitle the caller to work.
     package func extend(_ ticket: LeaseTicket, autoRenew: Bool) async throws(RedlockError) -> Lease {
         let key = try key(of: ticket)
+        await TicketClaim.extend(on: ticket, by: self)
+        return try await takeOver(ticket, key: key, autoRenew: autoRenew)
+    }
+
+    private func takeOver(_ ticket: LeaseTicket, key: [UInt8], autoRenew: Bool) async throws(RedlockError) -> Lease {
         let request = LockRequest()
         let driver = driver(for: key)
         var details = plainRequest
@@ -124,8 +130,8 @@ extension Redlock {
 
     /// Releases the lock of a ticket: deletes its key on each node where the key still has the ticket's owner ID.
     ///
-    /// The call is safe to retry, and never extends the lock. It uses the ticket's key prefix, and waits for the
-    /// replies to at most two commands (see ``Configuration/nodeTimeout``). Quarantined nodes count towards the quorum.
+    /// The call is safe to retry, and never extends the lock. It uses the ticket's key prefix, and also works if the
+    /// ticket is adopted. Quarantined nodes count towards the quorum.
     ///
     /// - Returns: False if the lock was already expired, lost or released. Another client may have acquired the lock
     ///   meanwhile.
@@ -152,6 +158,7 @@ extension Redlock {
                 "too few of the ticket's nodes confirmed the release; the lock may last for the rest of its ttl",
                 resource: ticket.resource, votes: driver.votes(votes))
         }
+        await TicketClaim.release(on: ticket, by: self)
         let lacking = zip(databases, votes).filter { $1 == .missing }.map(\.0)
         return !origin.isFreed(by: lacking, deleted: 0)
     }

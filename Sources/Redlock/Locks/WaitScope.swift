@@ -63,7 +63,7 @@ extension Redlock {
         do {
             return try await scope.run(operation, isolation: isolation)
         } catch is CancellationError where scope.hasInterrupted && !Task.isCancelled {
-            throw RedlockError(.unavailable, "the lock was not acquired within the limit of \(limit)")
+            throw RedlockError(.unavailable, "the lock was not acquired within the limit of \(limit.argument)")
         }
     }
 }

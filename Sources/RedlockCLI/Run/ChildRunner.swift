@@ -68,8 +68,10 @@ final class ChildRunner {
         // The tether kills the command's process group if this program and the watchdog are killed together.
         let tether = cprocess_tether(command.id)
         let watch = MainThread.start { await self.watch(lease) }
+        let sampling = MainThread.start { await self.sampleOutput() }
         defer {
             watch.cancel()
+            sampling.cancel()
             cprocess_untether(tether)
             run?.descendants.dismissWatchdog()
             run = nil
@@ -108,6 +110,16 @@ final class ChildRunner {
     private func watch(_ lease: Lease) async {
         guard await lease.waitForLoss() != nil, !Task.isCancelled else { return }
         stopIfLost(lease)
+    }
+
+    /// Looks at the command's output while it runs: often at first, because scripts redirect it when they begin.
+    private func sampleOutput() async {
+        var interval = Duration.milliseconds(5)
+        while !Task.isCancelled {
+            await MainThread.sleep(until: .now + interval)
+            run?.descendants.sampleOutput()
+            interval = min(interval * 2, .seconds(5))
+        }
     }
 
     /// Stops the command and its descendants if the lease is lost or has expired. Returns whether that is the case.

@@ -51,7 +51,7 @@ final class Descendants {
     /// A pipe that all descendants inherit. Daemons close the pipe, while background work keeps it open. If the pipe
     /// could not be created, no descendant is treated as a daemon.
     private let pipe = InheritedPipe()
-    private let output = OutputStreams()
+    private var output = OutputStreams()
     /// The processes that have already been sent SIGTERM. Many programs abort their work on a second SIGTERM.
     private var terminated: Set<pid_t> = []
     /// Whether this program has reaped the watchdog.
@@ -83,6 +83,11 @@ final class Descendants {
     /// kernel kills the command if the watchdog dies.
     func pollCommand() -> ChildProcess.Status? {
         watchdog.pollCommand() ?? (isWatchdogGone ? .signalled(SIGKILL) : nil)
+    }
+
+    /// Notes where the command's output goes now, because a script may have redirected it.
+    func sampleOutput() {
+        if !watchdog.hasCommandExited { output.noteRedirections(of: command.id) }
     }
 
     /// Ends the watchdog. The descendants that are left keep running.
@@ -194,6 +199,10 @@ final class Descendants {
         }
         let others = recipients.filter { $0.group != command.id && !$0.hasEnded }
         let spared = others.filter { kill($0.id, number) != 0 && errno == EPERM }
+        if number == SIGKILL {
+            // Killing a whole group catches a child that was forked after the scan. A zombie still shows its group.
+            for group in Set(recipients.map(\.group)).subtracting([0, 1, getpgrp()]) { kill(-group, SIGKILL) }
+        }
         do { try command.signalGroup(number) } catch .gone {}
         if !spared.isEmpty, number == SIGKILL { throw .notPermitted }
     }

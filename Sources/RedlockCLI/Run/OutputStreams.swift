@@ -1,36 +1,49 @@
 import RedlockHost
 import RedlockPlatform
 
-/// The standard output and error that the command inherits. A process that still writes to either is no daemon.
+/// The standard output and error of the command. A process that still writes to either is no daemon.
 ///
 /// Many workers close all other descriptors and start their own session, as Python's `subprocess` can. Unlike a daemon,
-/// they keep their output.
+/// they keep their output. The command's streams are those that it has inherited from this program, and any that it was
+/// seen with later, as after `exec >>log`.
 struct OutputStreams {
     /// An open file, as /proc shows it.
     private struct Stream: Hashable {
-        let path: [CChar]
+        let path: String
         let flags: Substring
     }
 
     private static let descriptors = [STDOUT_FILENO, STDERR_FILENO]
+    private static let null = "/dev/null"
 
-    /// Prepares the streams. Call this before the command starts.
-    ///
-    /// Daemons redirect their output to /dev/null, and so do many cron lines. To tell the two apart, the command gets a
-    /// /dev/null that is opened with `O_SYNC`, which has no effect there.
-    init() {
-        let null = "/dev/null"
-        for descriptor in Self.descriptors where fcntl(descriptor, F_GETFD) == 0 {
-            guard Self.path(of: descriptor, in: "self") == Array(null.utf8CString.dropLast()) else { continue }
-            let marked = unsafe open(null, O_RDWR | O_SYNC | O_CLOEXEC)
-            dup2(marked, descriptor)
-            close(marked)
-        }
+    /// The command's own redirections, as last seen.
+    private var redirections: Set<Stream> = []
+
+    mutating func noteRedirections(of command: pid_t) {
+        let inherited = Self.streams(of: "self").map(\.path)
+        let streams = Self.streams(of: "\(command)")
+        // An exiting process has no streams left. A redirection to /dev/null looks like that of any daemon.
+        if !streams.isEmpty { redirections = streams.filter { !(inherited + [Self.null]).contains($0.path) } }
     }
 
     /// Whether the process has one of the streams as its own output or error. False if /proc does not show that.
     func areHeld(by process: pid_t) -> Bool {
-        !Self.streams(of: "\(process)").isDisjoint(with: Self.streams(of: "self"))
+        Self.markInheritedFiles()
+        return !Self.streams(of: "\(process)").isDisjoint(with: redirections.union(Self.streams(of: "self")))
+    }
+
+    /// Sets `O_NONBLOCK` on inherited streams that are files or /dev/null, where the flag has no effect.
+    ///
+    /// A daemon may have opened the same log, or /dev/null, by itself. The flag appears only in the processes that share
+    /// this program's open file.
+    private static func markInheritedFiles() {
+        for descriptor in descriptors {
+            var file = stat()
+            guard unsafe fstat(descriptor, &file) == 0,
+                file.st_mode & S_IFMT == S_IFREG || path(of: descriptor, in: "self") == null
+            else { continue }
+            _ = fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK)
+        }
     }
 
     private static func streams(of process: String) -> Set<Stream> {
@@ -42,9 +55,9 @@ struct OutputStreams {
             })
     }
 
-    private static func path(of descriptor: Int32, in process: String) -> [CChar] {
+    private static func path(of descriptor: Int32, in process: String) -> String {
         var path = [CChar](repeating: 0, count: Int(PATH_MAX))
         let length = unsafe readlink("/proc/\(process)/fd/\(descriptor)", &path, path.count)
-        return Array(path.prefix(max(length, 0)))
+        return String(decoding: path.prefix(max(length, 0)).map(UInt8.init(bitPattern:)), as: UTF8.self)
     }
 }

@@ -5,6 +5,9 @@ package struct AdminRequest: Sendable {
     /// Whether the request completes as soon as a quorum has carried out all commands, so that a slow minority causes
     /// no delay.
     package var endsAtQuorum = false
+    /// Whether the request completes two node timeouts after a quorum has succeeded, even if a first connection is
+    /// still pending. A healthy node needs no longer to connect and answer, and a silent one must not delay a job.
+    package var limitsWaitForMinority = false
     /// Whether the request ignores ``Policy/lateReplyTimeout`` while it waits for a quorum. The deadline ``latestEnd``
     /// still applies.
     package var waitsForLateReplies = false
@@ -52,8 +55,9 @@ struct AdminRequests: Sendable {
     private struct Open {
         let id: AdminRequestID
         let endsAtQuorum: Bool
+        let limitsWaitForMinority: Bool
         let lateReplyTimeout: Nanoseconds
-        let latestEnd: Instant
+        var latestEnd: Instant
         var nodes: [AdminRequest.Answers]
         var late = NodeSet()
         var lateReplyDeadline = Instant.distantFuture
@@ -78,6 +82,7 @@ struct AdminRequests: Sendable {
             }
             if context.policy.quorum.isMet(by: succeeded) {
                 lateReplyDeadline = min(lateReplyDeadline, context.now + timeout)
+                if limitsWaitForMinority { latestEnd = min(latestEnd, context.now + timeout * 2) }
             }
         }
     }
@@ -94,9 +99,9 @@ struct AdminRequests: Sendable {
         let lateReplyTimeout = adminRequest.waitsForLateReplies ? Limits.longestTTL : effects.policy.lateReplyTimeout
         open.append(
             Open(
-                id: id, endsAtQuorum: adminRequest.endsAtQuorum, lateReplyTimeout: lateReplyTimeout,
-                latestEnd: adminRequest.latestEnd,
-                nodes: nodes))
+                id: id, endsAtQuorum: adminRequest.endsAtQuorum,
+                limitsWaitForMinority: adminRequest.limitsWaitForMinority, lateReplyTimeout: lateReplyTimeout,
+                latestEnd: adminRequest.latestEnd, nodes: nodes))
         var failures: [NodeFailure] = []
         for command in adminRequest.commands {
             let sent = effects.nodes.broadcast(

@@ -51,6 +51,18 @@ struct TicketClaimTests {
         #expect(await refusal(by: second) == .lost)
     }
 
+    @Test("An extension by the ticket also keeps the claim of an adopter that is away")
+    func extendedByTicket() async throws {
+        let lease = try await first.adopt(ticket)
+        nodes.cutOff(first)
+        for _ in 0..<3 {
+            await clock.advance(by: .seconds(20))
+            _ = try await second.extend(ticket, autoRenew: false).detach()
+        }
+        #expect(await refusal(by: second) == .heldByAnother)
+        withExtendedLifetime(lease) {}
+    }
+
     @Test("An adopter that loses its claim is told to stop")
     func lostClaim() async throws {
         let lease = try await first.adopt(ticket)
@@ -65,6 +77,7 @@ struct TicketClaimTests {
         let lease = try await first.adopt(ticket)
         _ = try await second.extend(ticket, autoRenew: false).detach()
         #expect(try await second.release(ticket))
+        #expect(nodes.allSatisfy { $0.keyCount == 0 })
         await lease.release()
     }
 }

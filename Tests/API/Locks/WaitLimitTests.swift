@@ -26,6 +26,33 @@ struct WaitLimitTests {
         #expect(!nodes.hasKey("r"))
     }
 
+    @Test(
+        "The limit ends the wait for a slow minority: a minimum hold begins, and a job does not",
+        arguments: [true, false])
+    func slowMinority(isJob: Bool) async throws {
+        let nodes = InMemoryNodes(3, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        nodes[2].hang()
+        let call = immediateTask {
+            try await redlock.withWaitsEnding(after: .milliseconds(100)) { () -> Int? in
+                if isJob { return try await redlock.once("r", run: "v1", waitingUpTo: .zero) { _ in 7 } }
+                return try await redlock.withLock("r", .exclusive(holdingAtLeast: .seconds(60)), waitingUpTo: .zero) {
+                    _ in 7
+                }
+            }
+        }
+        // No event shows that the call has begun to wait for the third node.
+        await nodes.wait { $0.isHeld("r") }
+        try await Task.sleep(for: .milliseconds(200))
+        await clock.advance(by: .milliseconds(100))
+        if isJob {
+            let error = await #expect(throws: RedlockError.self) { try await call.value }
+            #expect(error?.code == .unavailable)
+        } else {
+            #expect(try await call.value == 7)
+        }
+    }
+
     @Test("A body that has begun is not interrupted, and its value or error is passed on")
     func body() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1, clock: clock))

@@ -20,6 +20,21 @@ struct LongTicketTests {
         try await cluster.expect("$ACQUIRE --ttl 60s short && $ACQUIRE --quarantine 36s chosen")
     }
 
+    @Test(
+        "An adoption keeps its ticket alive during a quarantine that outlasts the TTL",
+        .slowInCI("it waits for a quarantine"))
+    func adoptedInQuarantine() async throws {
+        let nodes = try await startNodes(1, on: .redis)
+        var configuration = Redlock.Configuration.forTest
+        configuration.quarantine = .fixed(.seconds(8))
+        let (first, second) = (try nodes.redlock(configuration), try nodes.redlock(configuration))
+        let ticket = try await first.acquire("r", ttl: .seconds(5), waitingUpTo: .seconds(60)).detach()
+        await first.shutdown()
+        try await nodes[0].restart()
+        #expect(try await second.adopt(ticket).release())
+        await second.shutdown()
+    }
+
     @Test("A quorum of servers with a log is enough", arguments: [1, 2])
     func quorum(withoutLog: Int) async throws {
         let cluster = try await startCluster(nodes: 3)

@@ -19,8 +19,13 @@ struct WatchdogTests {
         /// - Parameter wrapper: The words with which COMMAND starts the worker.
         init(on cluster: LocalCluster, options: String = "", wrapper: String = "setsid") async throws {
             let work = #"sh -c "trap \"\" TERM; echo ready $PPID \$\$; exec sleep 100""#
-            program = try cluster.start("exec $RUN \(options) r -- sh -c '\(wrapper) \(work) & sleep 100'")
-            let ids = await program.skip(to: "ready").split(separator: " ").compactMap { pid_t($0) }
+            program = try cluster.start("exec $RUN -v \(options) r -- sh -c '\(wrapper) \(work) & sleep 100'")
+            // The worker may be ready before or after redlock has reported the start.
+            var (ids, hasStarted) = ([pid_t](), false)
+            while ids.isEmpty || !hasStarted, let line = await program.readLine() {
+                if line.hasPrefix("ready") { ids = line.split(separator: " ").compactMap { pid_t($0) } }
+                hasStarted = hasStarted || line.contains("command started")
+            }
             try #require(ids.count == 2)
             watchdog = ids[0]
             worker = ids[1]
@@ -52,6 +57,29 @@ struct WatchdogTests {
         try await eventually("the work ends") { hasEnded(job.worker) }
         kill(job.owner, SIGCONT)
         await job.program.expect(exit: 76, ["the command was terminated"])
+    }
+
+    @Test("A chain of short processes outside the command's group ends too", arguments: [true, false])
+    func chain(killsOwner: Bool) async throws {
+        let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
+        try folder.write(
+            #"[ $1 != 20 ] || echo ready $2; [ $1 = 9999 ] && echo survived || sh chain $(($1 + 1)) $2 &"#, to: "chain")
+        let program = try cluster.start(
+            "cd \(folder.path); exec $RUN r -- sh -c 'timeout 100 sh chain 0 $PPID; sleep 100'")
+        let watchdog = try #require(pid_t(await program.skip(to: "ready").split(separator: " ")[1]))
+        kill(killsOwner ? program.process.id : watchdog, SIGKILL)
+        // The output ends when the last process has exited.
+        while let line = await program.readLine() { #expect(line != "survived") }
+        _ = await program.finish()
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test("A signal to the command's parent reaches redlock, even from another process group")
+    func relayed() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            #"$RUN r -- sh -c 'trap "kill \$!; exit 3" USR1; timeout 60 sh -c "kill -USR1 $PPID; exec sleep 60" & wait'"#,
+            exits: 3)
     }
 
     @Test("Renewals move the deadline")
@@ -110,12 +138,16 @@ struct WatchdogTests {
 
     @Test(
         "A detached worker that keeps the command's output or error keeps the lock",
-        arguments: [("", ""), (">/dev/null", ""), ("2>/dev/null", ""), ("", ">/dev/null 2>&1")])
-    func keepsOutput(worker redirection: String, outer: String) async throws {
+        arguments: [
+            ("", "", ""), (">/dev/null", "", ""), ("2>/dev/null", "", ""), ("", "", "&>/dev/null"), ("", "", "&>>log"),
+            ("", "exec &>>log; sleep 0.5", ""),
+        ])
+    func keepsOutput(worker redirection: String, script: String, outer: String) async throws {
         let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
         try folder.write(
             """
             for n in {3..255}; do eval "exec $n>&-"; done
+            \(script)
             setsid sh -c 'touch begun; sleep 0.5; touch done' \(redirection) &
             until [ -e begun ]; do :; done
             exit 1
@@ -124,12 +156,12 @@ struct WatchdogTests {
         withExtendedLifetime(folder) {}
     }
 
-    @Test("A daemon with its own /dev/null is left alone, even if the command's output is /dev/null too")
-    func daemon() async throws {
+    @Test("A daemon that has opened the command's output by itself is left alone", arguments: ["/dev/null", "log"])
+    func daemon(file: String) async throws {
         let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
         try folder.write(
-            #"for n in {3..255}; do eval "exec $n>&-"; done; setsid sleep 600 &>/dev/null & echo $! >pid"#, to: "job")
-        try await cluster.expect("cd \(folder.path); $RUN r -- bash job &>/dev/null && kill $(cat pid)")
+            #"for n in {3..255}; do eval "exec $n>&-"; done; setsid sleep 600 &>>\#(file) & echo $! >pid"#, to: "job")
+        try await cluster.expect("cd \(folder.path); $RUN r -- bash job &>>\(file) && kill $(cat pid)")
         withExtendedLifetime(folder) {}
     }
 

@@ -35,16 +35,26 @@ struct MinimumHoldTests {
         await other.shutdown()
     }
 
-    @Test("The hold is on every node before the work begins, so it outlasts a crash", arguments: Store.available)
+    @Test("The hold is stored before the work begins, so it outlasts a crash", arguments: Store.available)
     func beforeWork(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.client()
         try await redlock.withLock("job", .exclusive(holdingAtLeast: .seconds(600)), waitingUpTo: .seconds(60)) {
             lease in
-            #expect(nodes.allSatisfy { $0.lifetime(of: "job") > .seconds(300) })
+            #expect(nodes.count { $0.lifetime(of: "job") > .seconds(300) } >= 2)
             #expect(lease.remaining <= .seconds(60))
         }
         await redlock.shutdown()
+    }
+
+    @Test("The hold of a short job reaches a node on which a competing attempt was first")
+    func afterContention() async throws {
+        let nodes = try await startNodes(3, on: .memory)
+        let redlock = try nodes.client()
+        nodes[2].occupy("job", for: .milliseconds(200))
+        try await redlock.withLock("job", .exclusive(holdingAtLeast: .seconds(600)), waitingUpTo: .zero) { _ in }
+        await redlock.shutdown()
+        #expect(nodes.allSatisfy { $0.lifetime(of: "job") > .seconds(300) })
     }
 
     @Test("A minimum hold that is over lets a waiting client in", arguments: Store.all)
