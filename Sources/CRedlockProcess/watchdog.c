@@ -26,7 +26,7 @@ static const long longest_wait = 1000000000;
 // The owner opens only descriptors below this number.
 static const int descriptor_limit = 1024;
 
-// The memory that the watchdog shares with its owner. The fields are those of cprocess_watchdog_report.
+// The memory that the watchdog shares with its owner. See cprocess_watchdog_report.
 struct cprocess_watchdog {
     atomic_long deadline;
     atomic_int command;
@@ -34,6 +34,7 @@ struct cprocess_watchdog {
     atomic_uint sequence;
     atomic_bool has_expired;
     atomic_bool is_finished;
+    atomic_bool is_expiry_acknowledged;
 };
 
 // What the watchdog process knows. Set once, after the fork.
@@ -76,6 +77,10 @@ struct cprocess_watchdog_report cprocess_watchdog_report(const struct cprocess_w
 
 void cprocess_watchdog_acknowledge_stop(struct cprocess_watchdog *shared, int status) {
     atomic_compare_exchange_strong(&shared->status, &status, cprocess_running);
+}
+
+bool cprocess_watchdog_acknowledge_expiry(struct cprocess_watchdog *shared) {
+    return !atomic_exchange(&shared->is_expiry_acknowledged, true);
 }
 
 // MARK: - Killing
@@ -128,6 +133,10 @@ static void kill_descendants(void) {
 
 // MARK: - Watching
 
+static void signal_owner(int number) {
+    if (getppid() == owner) kill(owner, number);
+}
+
 // Waits for a signal. Returns false on timeout.
 //
 // The command expects its parent to be the owner, so a signal from a descendant is passed on, as is one whose sender has
@@ -137,8 +146,8 @@ static bool take_signal(sigset_t signals, long nanoseconds) {
     struct timespec limit = cprocess_timespec(nanoseconds);
     int number = cprocess_take_signal(&signals, &info, &limit);
     if (number < 0) return false;
-    if (number == SIGCHLD || getppid() != owner) return true;
-    if (is_descendant(info.si_pid) || getpgid(info.si_pid) == command || getpgid(info.si_pid) < 0) kill(owner, number);
+    if (number == SIGCHLD) return true;
+    if (is_descendant(info.si_pid) || getpgid(info.si_pid) == command || getpgid(info.si_pid) < 0) signal_owner(number);
     return true;
 }
 
@@ -165,7 +174,7 @@ static void reap(struct cprocess_watchdog *shared) {
         shared->status = latest;
     }
     shared->sequence++;
-    if (has_changed && getppid() == owner) kill(owner, SIGCHLD);
+    if (has_changed) signal_owner(SIGCHLD);
 }
 
 #ifdef __linux__
@@ -202,11 +211,12 @@ __attribute__((noreturn)) static void watch(struct cprocess_watchdog *shared) {
     sigset_t all;
     sigfillset(&all);
     while (true) {
-        reap(shared);
+        // A stopped owner may signal the killed processes when it continues. As zombies, they keep their IDs until then.
+        if (!shared->has_expired || shared->is_expiry_acknowledged || getppid() != owner) reap(shared);
         if (shared->is_finished) _exit(0);
         long deadline = shared->deadline;
         long wait = deadline - now();
-        if (wait <= 0) shared->has_expired = true;
+        if (wait <= 0 && !atomic_exchange(&shared->has_expired, true)) signal_owner(SIGCHLD);
         if (shared->has_expired || getppid() != owner) {
             kill_descendants();
             wait = longest_wait;

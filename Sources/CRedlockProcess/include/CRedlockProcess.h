@@ -46,6 +46,8 @@ void cprocess_watchdog_set_deadline(struct cprocess_watchdog *shared, long nanos
 struct cprocess_watchdog_report cprocess_watchdog_report(const struct cprocess_watchdog *shared);
 // Resets the reported status to cprocess_running, unless it has changed from `status` meanwhile.
 void cprocess_watchdog_acknowledge_stop(struct cprocess_watchdog *shared, int status);
+// Lets the watchdog reap the processes that it has killed at the deadline. Returns true the first time.
+bool cprocess_watchdog_acknowledge_expiry(struct cprocess_watchdog *shared);
 
 struct cprocess_start {
     char *const *arguments;    // NULL-terminated; the first is the program, looked up in PATH as in a shell

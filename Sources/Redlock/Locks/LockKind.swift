@@ -72,8 +72,8 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// The minimum applies once the caller has the lease, even if its work fails. Choose a minimum that is shorter than
     /// the job's period: if the two are equal, the next run finds the lock still held.
     ///
-    /// The hold is stored before the caller gets the lease, so it lasts even if this process dies. It ends early if a
-    /// quorum of nodes loses its data.
+    /// The hold is stored before the caller gets the lease, so it lasts even if this process dies. If the nodes fail
+    /// just then, the next renewal stores it. It ends early if a quorum of nodes loses its data.
     ///
     /// - Parameter minimum: The minimum hold time, measured from acquisition: zero to 366 days.
     public static func exclusive(holdingAtLeast minimum: Duration) -> Self {

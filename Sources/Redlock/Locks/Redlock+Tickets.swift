@@ -9,8 +9,8 @@ extension Redlock.Lease {
     /// The lease is extended first, and is not renewed after that. If no process adopts the ticket within the TTL of
     /// that extension, the lock expires. After this call, the lease behaves as if it had been released.
     ///
-    /// The call also waits for the slower nodes to answer or time out, for at most a tenth of the TTL. A cancelled task
-    /// stops waiting and still gets the ticket.
+    /// The call also waits for the slower nodes to answer or time out, for at most a tenth of the TTL. If the task is
+    /// cancelled, or `withWaitsEnding` ends the wait, the call still returns the ticket.
     ///
     /// No process restores a ticket's key, and the quarantine covers only a TTL of up to 60 s. With a longer TTL, the
     /// call therefore waits up to 10 s until a quorum has the key on disk and on its replicas, and cannot evict it.
@@ -61,14 +61,14 @@ extension Redlock {
     /// extension.
     ///
     /// One process at a time can adopt a ticket, so a queue may deliver it twice. The adopter holds a second lock for
-    /// that purpose, until it releases or detaches the lease. If the adopter dies, the ticket cannot be adopted
-    /// again: its lock expires, or ``release(_:)`` frees it.
+    /// that purpose, until it releases or detaches the lease. If the adopter dies, the ticket cannot be adopted again:
+    /// its lock expires, or ``release(_:)`` frees it.
     ///
     /// The call does not wait for another adopter. It waits until a quarantine ends, and keeps the ticket alive
-    /// meanwhile. Cancellation does not interrupt it.
+    /// meanwhile. `withWaitsEnding` interrupts that wait with the code `unavailable`, but cancellation does not.
     ///
-    /// A failure releases nothing, so you can retry until the ticket's TTL expires. Use the same nodes and key prefix as
-    /// the ``Redlock`` that created the ticket.
+    /// A failure releases nothing, so you can retry until the ticket's TTL expires. Use the same nodes and key prefix
+    /// as the ``Redlock`` that created the ticket.
     ///
     /// - Parameters:
     ///   - ticket: The ticket that ``Lease/detach()`` returned.

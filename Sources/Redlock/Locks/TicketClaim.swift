@@ -16,7 +16,7 @@ struct TicketClaim: Sendable {
     private let lease: Lease
 
     /// Acquires the claim without waiting for another adopter, even if the task is cancelled. Waits until a quarantine
-    /// ends, because the nodes may have lost another adopter's claim.
+    /// ends, because the nodes may have lost another adopter's claim. Only the end of a ``WaitScope`` interrupts that.
     init(on ticket: LeaseTicket, by redlock: Redlock) async throws(RedlockError) {
         var details = redlock.plainRequest
         details.key = Self.key(of: ticket)
@@ -29,7 +29,12 @@ struct TicketClaim: Sendable {
         let resource = Resource(bytes: Array(details.key.dropFirst(ticket.keyPrefix.count)))
         let request = LockRequest()
         let keepAlive = Task.detached { await Self.keepAlive(ticket, by: redlock) }
-        defer { keepAlive.cancel() }
+        let scope = WaitScope.current
+        let registration = scope?.add { request.cancel(at: driver) }
+        defer {
+            keepAlive.cancel()
+            scope?.remove(registration)
+        }
         driver.post(.acquire(request, resource, details))
         await Suspension.wait(on: driver.time) { request.suspend($0) }
         do {
@@ -38,7 +43,8 @@ struct TicketClaim: Sendable {
             let message =
                 error.code == .heldByAnother
                 ? "the ticket is adopted already" : "too few nodes could record the adoption of the ticket"
-            throw RedlockError(error.code, message, resource: ticket.resource, votes: error.votes)
+            let code = error.code == .cancelled ? .unavailable : error.code
+            throw RedlockError(code, message, resource: ticket.resource, votes: error.votes)
         }
     }
 

@@ -38,7 +38,8 @@ extension Redlock {
     }
 
     /// Runs `operation`, and makes it stop waiting for locks after `limit`, even while nodes are slow or in quarantine.
-    /// A body that already holds its lock is not interrupted.
+    /// A body that has begun is not interrupted, except for a leader's, which never finishes by itself. For a job, the
+    /// limit also covers the read of its record.
     ///
     /// ```swift
     /// try await redlock.withWaitsEnding(after: .seconds(2)) {
@@ -63,7 +64,7 @@ extension Redlock {
         do {
             return try await scope.run(operation, isolation: isolation)
         } catch is CancellationError where scope.hasInterrupted && !Task.isCancelled {
-            throw RedlockError(.unavailable, "the lock was not acquired within the limit of \(limit.argument)")
+            throw RedlockError(.unavailable, "the wait for a lock exceeded the limit of \(limit.argument)")
         }
     }
 }

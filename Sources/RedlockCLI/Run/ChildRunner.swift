@@ -68,10 +68,8 @@ final class ChildRunner {
         // The tether kills the command's process group if this program and the watchdog are killed together.
         let tether = cprocess_tether(command.id)
         let watch = MainThread.start { await self.watch(lease) }
-        let sampling = MainThread.start { await self.sampleOutput() }
         defer {
             watch.cancel()
-            sampling.cancel()
             cprocess_untether(tether)
             run?.descendants.dismissWatchdog()
             run = nil
@@ -110,16 +108,6 @@ final class ChildRunner {
     private func watch(_ lease: Lease) async {
         guard await lease.waitForLoss() != nil, !Task.isCancelled else { return }
         stopIfLost(lease)
-    }
-
-    /// Looks at the command's output while it runs: often at first, because scripts redirect it when they begin.
-    private func sampleOutput() async {
-        var interval = Duration.milliseconds(5)
-        while !Task.isCancelled {
-            await MainThread.sleep(until: .now + interval)
-            run?.descendants.sampleOutput()
-            interval = min(interval * 2, .seconds(5))
-        }
     }
 
     /// Stops the command and its descendants if the lease is lost or has expired. Returns whether that is the case.
@@ -180,10 +168,9 @@ extension ChildRunner {
             log.warning("the watchdog process has died; killing the command and its descendants", event: "watchdogDied")
             handle(.watchdogDied)
         }
-        // Check the deadline after reading the status, so that the watchdog's kill is never taken for a failure.
-        let status = run.exit != nil ? run.descendants.pollCommand() : nil
-        if run.descendants.watchdog.hasExpired { handle(.lockLost(expiry: .now)) }
-        switch status {
+        if run.descendants.watchdog.pollExpiry() { handle(.lockLost(expiry: .now)) }
+        guard run.exit != nil else { return }
+        switch run.descendants.pollCommand() {
         case nil: break
         case .stopped(let signal): run.jobControl.commandWasSuspended(by: signal)
         case .exited(let code): commandExited(.code(code), in: run)

@@ -51,7 +51,6 @@ final class Descendants {
     /// A pipe that all descendants inherit. Daemons close the pipe, while background work keeps it open. If the pipe
     /// could not be created, no descendant is treated as a daemon.
     private let pipe = InheritedPipe()
-    private var output = OutputStreams()
     /// The processes that have already been sent SIGTERM. Many programs abort their work on a second SIGTERM.
     private var terminated: Set<pid_t> = []
     /// Whether this program has reaped the watchdog.
@@ -83,11 +82,6 @@ final class Descendants {
     /// kernel kills the command if the watchdog dies.
     func pollCommand() -> ChildProcess.Status? {
         watchdog.pollCommand() ?? (isWatchdogGone ? .signalled(SIGKILL) : nil)
-    }
-
-    /// Notes where the command's output goes now, because a script may have redirected it.
-    func sampleOutput() {
-        if !watchdog.hasCommandExited { output.noteRedirections(of: command.id) }
     }
 
     /// Ends the watchdog. The descendants that are left keep running.
@@ -147,9 +141,11 @@ final class Descendants {
         let found = members()
         guard !found.isEmpty else { return .nothing }
         let session = Member("self")?.session
-        let areDetached = found.allSatisfy { $0.session != session && !output.areHeld(by: $0.id) }
-        // A worker that has just forked and exited seems to have no output. The second scan finds its child.
-        return pipe != nil && areDetached && members().count == found.count ? .daemons : .work
+        guard pipe != nil, found.allSatisfy({ $0.session != session }) else { return .work }
+        let output = OutputStreams()
+        guard !found.contains(where: { output.areHeld(by: $0.id) }) else { return .work }
+        // A worker that has just forked and exited seems to have no output. A second scan finds its child.
+        return members().count == found.count ? .daemons : .work
     }
 
     /// The descendants whose parents have exited, as pid arguments for kill(2). Falls back to the child's process group

@@ -56,7 +56,7 @@ struct RunOptions: Sendable {
             Option("shared", short: "s", help: "share the lock with other --shared commands only"),
             Option("permits", value: .text("COUNT"), help: "allow up to COUNT holders at a time"),
             Option("fencing", help: "get a fencing token in REDLOCK_FENCING_TOKEN"),
-            Option("at-least", value: .text("TIME"), help: "hold the lock this long, even if COMMAND exits sooner"),
+            Option("at-least", value: .text("TIME"), help: "hold the lock this long, even after an exit or a crash"),
             Option(
                 "max-hold", value: .text("TIME"),
                 help: "maximum time to hold the lock; COMMAND is stopped before this limit (no limit)"),

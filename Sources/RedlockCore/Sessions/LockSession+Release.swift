@@ -7,7 +7,8 @@ extension LockSession {
         guard machine.canRelease else { return }
         let targets = machine.beginRelease(at: effects.context)
         refuseExtensions(.released, effects: &effects)
-        minimumHold.beginRelease(of: machine.lease, length: request.minimumHold, at: effects.context)
+        minimumHold.beginRelease(
+            of: machine.lease, length: request.minimumHold, wasRenewed: keys.round > 0, at: effects.context)
         var command = command(.release(keeping: minimumHold.keptKey(at: effects.now)))
         if minimumHold.keepsKey {
             leaveQueues(effects: &effects)
@@ -58,7 +59,7 @@ extension LockSession {
     /// retries runs out.
     mutating func retryOrEndRelease(effects: inout Effects) {
         guard minimumHold.planRetry(ttl: request.ttl, at: effects.context) else {
-            if effects.now < minimumHold.end { effects.answer(.minimumHoldNotKept(id)) }
+            if !minimumHold.isStored, effects.now < minimumHold.end { effects.answer(.minimumHoldNotKept(id)) }
             return endRelease(effects: &effects)
         }
         let targets = machine.release.failed.intersection(effects.nodes.responsive(at: effects.context))

@@ -4,8 +4,9 @@
 ///
 /// 1. *Each renewal keeps the key at least until the hold ends*, and the holder renews once before its work begins. The
 ///    acquire itself uses the plain TTL, so that the key of a failed attempt cannot block the lock for the whole hold.
-/// 2. *The release sets the key to expire when the hold ends. It is retried until a quorum has kept the key, for at most
-///    one TTL.* Any two quorums share a node, so no other client can then acquire the lock.
+/// 2. *The release sets the key to expire when the hold ends. If no renewal has stored the hold, the release is retried
+///    until a quorum has kept the key, for at most one TTL.* Any two quorums share a node, so no other client can then
+///    acquire the lock.
 ///
 /// For example, a job with a hold of 14 minutes starts at 0 s, and its machine dies at 10 s. The lease would have ended
 /// at 40 s, but the keys stay until 840 s.
@@ -17,6 +18,8 @@ struct MinimumHold: Sendable {
     /// Whether the holder has started its work. If not, the minimum hold is skipped, so that another client can acquire
     /// the lock and do the work.
     private var hasWorked = false
+    /// Whether a renewal had stored the hold on a quorum when the release began.
+    private(set) var isStored = false
 
     /// Whether the current release keeps the key on the nodes instead of deleting it.
     var keepsKey: Bool { end != .distantPast }
@@ -26,10 +29,13 @@ struct MinimumHold: Sendable {
     /// Decides whether the release must keep the key. If so, schedules a retry in case the release fails.
     ///
     /// - Parameter length: The minimum hold time; nil if the lock has none.
-    mutating func beginRelease(of lease: borrowing HeldLease, length: Nanoseconds?, at context: borrowing Context) {
+    mutating func beginRelease(
+        of lease: borrowing HeldLease, length: Nanoseconds?, wasRenewed: Bool, at context: borrowing Context
+    ) {
         guard let length, hasWorked, lease.start + length > context.now else { return }
         end = lease.start + length
-        giveUpAt = min(context.now + lease.ttl, end)
+        isStored = wasRenewed
+        giveUpAt = min(context.now + (isStored ? context.policy.nodeTimeout * 2 : lease.ttl), end)
         planRetry(ttl: lease.ttl, at: context)
     }
 

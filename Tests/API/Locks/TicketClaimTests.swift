@@ -63,6 +63,21 @@ struct TicketClaimTests {
         withExtendedLifetime(lease) {}
     }
 
+    @Test("A limit on the wait ends an adoption")
+    func waitLimit() async throws {
+        for node in nodes { node.delay(by: .milliseconds(200)) }
+        let call = immediateTask {
+            await #expect(throws: RedlockError.self) {
+                try await second.withWaitsEnding(after: .milliseconds(100)) { try await second.adopt(ticket) }
+            }
+        }
+        await clock.advance(by: .milliseconds(100))
+        for node in nodes { node.delay(by: .zero) }
+        await clock.advance(by: .seconds(1))
+        #expect(await call.value?.code == .unavailable)
+        #expect(try await second.adopt(ticket).release())
+    }
+
     @Test("An adopter that loses its claim is told to stop")
     func lostClaim() async throws {
         let lease = try await first.adopt(ticket)

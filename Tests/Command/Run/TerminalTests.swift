@@ -85,13 +85,13 @@ struct TerminalTests {
         let work =
             isLost
             ? "trap 'echo ready' TERM; redis-cli -u \(cluster.urls[0]) set r x; while :; do sleep 0.1; done"
-            : "owner=${REDLOCK_HELD%% *}; kill -STOP $owner; echo $owner $$ ready"
+            : "owner=${REDLOCK_HELD%% *}; kill -STOP $owner; echo $owner $PPID ready"
         let command = CLI.words(
             ["run", "--ttl", isLost ? "3s" : "60s", "--grace", "60s", "r", "--", "sh", "-c", work], on: cluster.urls)
         let terminal = try Terminal(running: "\(command.map(quoted).joined(separator: " ")); echo went on")
         let ids = await terminal.read { $0.contains("ready") }.split(separator: " ").compactMap { pid_t($0) }
         try #require(isLost || ids.count == 2)
-        if !isLost { try await eventually("the command has ended") { hasEnded(ids[1]) } }
+        if !isLost { try await eventually("the command and its watchdog have ended") { hasEnded(ids[1]) } }
         terminal.type("\u{3}")
         _ = await terminal.read { $0.contains("^C") }
         if !isLost { kill(ids[0], SIGCONT) }

@@ -55,6 +55,7 @@ struct WatchdogTests {
         try await eventually("redlock is stopped") { isStopped(job.owner) }
         if withWatchdog { kill(job.watchdog, SIGSTOP) }
         try await eventually("the work ends") { hasEnded(job.worker) }
+        #expect(kill(job.worker, 0) == 0, "its ID is not reused while redlock may signal it")
         kill(job.owner, SIGCONT)
         await job.program.expect(exit: 76, ["the command was terminated"])
     }
@@ -138,16 +139,12 @@ struct WatchdogTests {
 
     @Test(
         "A detached worker that keeps the command's output or error keeps the lock",
-        arguments: [
-            ("", "", ""), (">/dev/null", "", ""), ("2>/dev/null", "", ""), ("", "", "&>/dev/null"), ("", "", "&>>log"),
-            ("", "exec &>>log; sleep 0.5", ""),
-        ])
-    func keepsOutput(worker redirection: String, script: String, outer: String) async throws {
+        arguments: [("", ""), (">/dev/null", ""), ("2>/dev/null", ""), ("", "&>/dev/null"), ("", "&>>log")])
+    func keepsOutput(worker redirection: String, outer: String) async throws {
         let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
         try folder.write(
             """
             for n in {3..255}; do eval "exec $n>&-"; done
-            \(script)
             setsid sh -c 'touch begun; sleep 0.5; touch done' \(redirection) &
             until [ -e begun ]; do :; done
             exit 1
