@@ -190,8 +190,6 @@ extension ChildRunner {
 
     private func check() {
         guard let remains = run?.descendants.remains else { return }
-        // The watchdog may have killed the processes that are missing.
-        reap()
         // Handle pending signals before reporting which processes are left. systemd sends SIGTERM to all processes at
         // once, so descendants can die while our own SIGTERM is still pending. They would then seem to have finished
         // their work.

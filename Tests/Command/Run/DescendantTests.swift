@@ -38,12 +38,14 @@ struct DescendantTests {
         #expect(!cluster.hasKey("r"))
     }
 
-    @Test("Where prctl is forbidden, the lock is held until an orphan outside the process group has ended")
-    func hiddenOrphan() async throws {
+    @Test(
+        "Where prctl is forbidden, an orphan keeps the lock if it has the descriptor or is in the process group",
+        arguments: ["set -m;", closing])
+    func hiddenOrphan(prefix: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         let sandbox = try await preloading(Programs.shim("sandbox")).joined(separator: " ")
         let program = try cluster.start(
-            "exec \(sandbox) $RUN -v r -- bash -c 'set -m; sleep 600 >/dev/null 2>&1 & echo worker $!'")
+            "exec \(sandbox) $RUN -v r -- bash -c '\(prefix) sleep 600 >/dev/null 2>&1 & echo worker $!'")
         let worker = try await worker(of: program)
         await program.skip(to: "command ended")
         #expect(await program.readLine()?.contains("cannot see") == true && cluster.hasKey("r"))
