@@ -333,7 +333,7 @@ extension Redlock {
         }
         do {
             try WaitScope.check()
-            if kind.hasMinimumHold { try await lease.storeMinimumHold() }
+            if let hold = details.minimumHold { try await lease.storeMinimumHold(of: hold) }
         } catch {
             await lease.release()
             throw error

@@ -9,7 +9,9 @@ extension Redlock.Lease {
     /// stores the hold.
     ///
     /// - Throws: `CancellationError` if the task is cancelled. The end of a ``WaitScope`` only shortens the wait.
-    func storeMinimumHold() async throws {
+    func storeMinimumHold(of length: Nanoseconds) async throws {
+        // The keys outlast a shorter hold already, and so does the quarantine of a node that loses them.
+        guard length > min(ttl, Settings.defaultTTL) else { return }
         await waitUntilAllNodesHaveKey()
         try Task.checkCancellation()
         _ = try? await extend()
