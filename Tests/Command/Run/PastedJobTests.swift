@@ -76,10 +76,12 @@ struct PastedJobTests {
         let page = TextFile.lines(of: "docs/guides/jobs.md")
         let recipe = page.drop { !$0.contains("ticket=$(redlock acquire") }.prefix { !$0.isEmpty }
         try folder.write(recipe.joined(separator: "\n"), to: "pipeline")
-        try folder.write("#!/bin/sh\n\(step.script)\n", to: "migrate")
-        try folder.write("#!/bin/sh\necho deployed\n", to: "deploy")
+        try folder.write("#!/bin/sh\n\(step.script)\n", to: "migrate.sh")
+        try folder.write("#!/bin/sh\necho deployed\n", to: "deploy.sh")
+        // A file that this process has written cannot be executed while a concurrent fork still has it open.
+        try await cluster.expect("cd \(folder.path); install migrate.sh migrate && install deploy.sh deploy")
         let lines = try await cluster.expect(
-            "cd \(folder.path); chmod +x migrate deploy; PATH=${R%/*}:$PATH REDLOCK_NODE_TIMEOUT=10s \(shell) pipeline",
+            "cd \(folder.path); PATH=${R%/*}:$PATH REDLOCK_NODE_TIMEOUT=10s \(shell) pipeline",
             exits: step.exitCode)
         #expect(lines.contains("deployed") == (step.exitCode == 0) && !cluster.hasKey("deploy"))
         #expect(lines.contains("held") == step.script.contains("held"), "the lock lasts until the step ends")
