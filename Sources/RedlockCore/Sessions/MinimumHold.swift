@@ -2,8 +2,8 @@
 ///
 /// If the key expires early, another client may repeat the work. There are two rules:
 ///
-/// 1. *Each renewal keeps the key at least until the hold ends*, and the holder renews once before its work begins. The
-///    acquire itself uses the plain TTL, so that the key of a failed attempt cannot block the lock for the whole hold.
+/// 1. *Each renewal keeps the key at least until the hold ends*, and a hold that outlasts the TTL is renewed before
+///    the work begins. The acquire uses the plain TTL, so that a failed attempt's key cannot last for the whole hold.
 /// 2. *The release sets the key to expire when the hold ends. If no renewal has stored the hold, the release is retried
 ///    until a quorum has kept the key, for at most one TTL.* Any two quorums share a node, so no other client can then
 ///    acquire the lock.
