@@ -152,7 +152,7 @@ let tests: [Target] = [
         path: "Tests/Stores"),
     .testTarget(
         name: "RedlockCommandTests", dependencies: ["RedlockIntegrationSupport"],
-        path: "Tests/Command", exclude: ["messages.txt"]),
+        path: "Tests/Command", exclude: ["messages.txt", "Upgrades/Fixtures"]),
     .testTarget(
         name: "RedlockSimulationTests", dependencies: ["RedlockSimulator", "RedlockTestSupport"],
         path: "Tests/Simulation", exclude: ["Live"]),

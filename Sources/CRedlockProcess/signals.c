@@ -3,7 +3,6 @@
 
 #include <pthread.h>
 #include <stddef.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 void cprocess_signals(sigset_t *blocked, sigset_t *ignored, sigset_t *defaults) {
@@ -19,8 +18,6 @@ void cprocess_signals(sigset_t *blocked, sigset_t *ignored, sigset_t *defaults) 
 }
 
 void cprocess_die_of(int number) {
-    // Disable core dumps: a SIGQUIT is meant to dump the child command, not this program.
-    setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
     signal(number, SIG_DFL);
     raise(number);
     sigset_t one;

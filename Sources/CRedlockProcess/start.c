@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -42,6 +43,17 @@ static void execute(char *const *arguments, char *const *environment) {
     (void)execvp(arguments[0], arguments);
 }
 #endif
+
+static struct rlimit core_limit;
+static bool is_core_limit_lowered;
+
+// Linux ignores a limit of 0 if core files go to a program, but 1 byte stops both kinds. PR_SET_DUMPABLE would also
+// close /proc/PID/fd, through which programs in a container write to the log.
+void cprocess_forbid_core_file(void) {
+    if (getrlimit(RLIMIT_CORE, &core_limit) < 0) return;
+    struct rlimit lowered = {.rlim_cur = core_limit.rlim_max == 0 ? 0 : 1, .rlim_max = core_limit.rlim_max};
+    is_core_limit_lowered = setrlimit(RLIMIT_CORE, &lowered) == 0;
+}
 
 // Runs in the forked child: sets it up and executes the program. Returns an errno value on failure. Uses only calls
 // that are safe after fork, because other threads may have held any lock.
@@ -82,6 +94,7 @@ static int become(const struct cprocess_start *how, pid_t parent, int report) {
         (void)sigaction(number, &action, NULL);
     }
     if (sigprocmask(SIG_SETMASK, &how->mask, NULL) < 0) return errno;
+    if (is_core_limit_lowered) (void)setrlimit(RLIMIT_CORE, &core_limit);
     execute(how->arguments, how->environment);
     return errno;
 }

@@ -17,19 +17,24 @@ package struct Initialization: Sendable {
     /// Why the nodes are not ready; empty if they are.
     package private(set) var problems: [String] = []
 
+    /// Whether a table was migrated. The nodes are then in use, and must not be declared empty.
+    private var hasMigrated = false
+
     package init(_ addresses: [NodeAddress], keySpaces: [KeySpace]) {
         for address in addresses { makeTable(at: address) }
-        if problems.isEmpty { declareEmpty(addresses, keySpaces: keySpaces) }
+        if problems.isEmpty, !hasMigrated { declareEmpty(addresses, keySpaces: keySpaces) }
     }
 
-    /// Creates the lock table on a SQL node. Other nodes need no table.
+    /// Creates or migrates the lock table on a SQL node. Other nodes need no table.
     private mutating func makeTable(at address: NodeAddress) {
         #if PostgreSQL || MySQL
         guard address.hasTable, let outcome = attempt(on: address, { try SQLTable.make(at: address) }) else { return }
+        hasMigrated = hasMigrated || outcome == .migrated
         let state =
             switch outcome {
             case .made: "was created"
             case .found: "already exists"
+            case .migrated: "was migrated to the current format, with all its rows"
             case .repaired:
                 "had been emptied and was repaired; new locks wait until the quarantine ends, and records of finished runs are lost"
             }

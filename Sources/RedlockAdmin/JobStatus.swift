@@ -21,7 +21,8 @@ public struct JobStatus: Hashable, Sendable {
         public let startTime: Redlock.Timestamp
         /// The duration of the attempt; nil if the attempt is still running or its process died.
         public let duration: Duration?
-        /// The reason why the attempt failed; nil if the attempt has not failed.
+        /// The reason why the attempt failed, such as an exit code or the type of an error; nil if the attempt has not
+        /// failed. An error's text is not stored, because it may contain a secret.
         public let failure: String?
         /// The exit code of a failed `redlock run` attempt (76 if the lock was lost); otherwise nil.
         public let exitCode: Int32?

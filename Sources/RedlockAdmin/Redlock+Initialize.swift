@@ -6,7 +6,7 @@ internal import RedlockRedis
 
 extension Redlock {
     /// Declares the nodes new, so that they grant locks without a quarantine, as `redlock init` does. On a SQL server,
-    /// also creates the table. Clients that are waiting go on.
+    /// also creates or migrates the table. Clients that are waiting go on.
     ///
     /// Call this where the servers are created, as in a test's set-up or a first deployment. **Do not call it at each
     /// start of a service:** a Redis that has restarted without its data looks new until a running client notices the

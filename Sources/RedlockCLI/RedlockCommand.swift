@@ -1,3 +1,4 @@
+import CRedlockProcess
 import RedlockCommandSupport
 import RedlockPlatform
 
@@ -22,9 +23,11 @@ package enum RedlockCommand {
 
     /// Sets up signal handling, runs the subcommand, and exits with the subcommand's exit code.
     package static func main() -> Never {
+        cprocess_forbid_core_file()
         let start = start
         Console.letSignalsEndWrites(start.ending)
         let words = [[UInt8]](of: CommandLine.self).dropFirst()
+        cprocess_hide_credentials()
         MainThread.start {
             do {
                 Ending.end(.code(try await program.run(Array(words))))

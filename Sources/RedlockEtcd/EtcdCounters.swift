@@ -15,9 +15,6 @@ package enum EtcdCounters {
         package var failure: String?
     }
 
-    /// The number of counters per request. The number must not exceed etcd's limit on operations in a transaction.
-    private static let page = EtcdQueue.commandsPerTransaction
-
     /// Deletes the fencing counters up to `cutoff`. First raises the low-water mark, which stands in for deleted
     /// counters, so that fencing tokens never decrease. A counter that is raised concurrently is kept.
     ///
@@ -37,45 +34,26 @@ package enum EtcdCounters {
             defer { client.end() }
             guard let now = try client.open() else { throw EtcdFailure(text: "responses have no Date header") }
             let horizon = min(cutoff, now * 1_000_000 - age.count / 1_000)
-            let bound = EtcdCommandPlan.text(of: horizon)
-            let read = try client.ask(
-                "/v3/kv/txn", request: EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.lowWaterMark)]))
-            let text = read.value.responses.first?.pair?.value ?? EtcdCommandPlan.text(of: 0)
-            guard let lowWaterMark = EtcdCommandPlan.token(of: text), lowWaterMark <= LowWaterMark.highest else {
-                throw EtcdFailure(text: LowWaterMark.refusal)
-            }
-            if !isDry {
-                let isHigher = EtcdRequest.value(of: EtcdKeys.lowWaterMark, is: .greater, value: bound)
-                let raise = EtcdRequest.transaction(
-                    if: [isHigher], success: [], else: [EtcdRequest.put(EtcdKeys.lowWaterMark, value: bound)])
-                _ = try client.ask("/v3/kv/txn", request: raise)
-            }
-            report.lowWaterMark = max(lowWaterMark, horizon)
-            try client.scan(prefix: EtcdKeys.counter(prefix), pageKeys: page) { pairs throws(EtcdFailure) in
-                report.counters += pairs.count
-                let old = pairs.filter { !bound.lexicographicallyPrecedes($0.value) }
-                report.deleted += isDry ? old.count : try delete(old, client: client)
+            var cursor: [UInt8]? = []
+            while let last = cursor {
+                let request = EtcdCounterPage.request(prefix: prefix, after: last)
+                let page = EtcdCounterPage(try client.ask("/v3/kv/txn", request: request).value)
+                guard let mark = page.mark else { throw EtcdFailure(text: LowWaterMark.refusal) }
+                report.lowWaterMark = max(mark, horizon)
+                report.counters += page.counters.count
+                if isDry {
+                    report.deleted += page.counters(upTo: horizon).count
+                } else {
+                    let results = try client.ask("/v3/kv/txn", request: page.deletion(upTo: horizon)).value.responses
+                    report.deleted += results.dropFirst().count(where: \.transaction.succeeded)
+                }
                 progress(report)
-                return true
+                cursor = page.next
             }
         } catch {
             report.failure = error.text
         }
         return report
-    }
-
-    /// Deletes the counters that have not changed since they were read. Returns the number deleted.
-    private static func delete(_ pairs: [EtcdPair], client: BlockingEtcdClient) throws(EtcdFailure) -> Int {
-        guard !pairs.isEmpty else { return 0 }
-        let deletions = pairs.map { pair in
-            EtcdRequest.nested(
-                EtcdRequest.transaction(
-                    if: [EtcdRequest.revision(of: pair.key, is: .equal, revision: pair.revision)],
-                    success: [EtcdRequest.delete(pair.key)])
-            )
-        }
-        let answer = try client.ask("/v3/kv/txn", request: EtcdRequest.transaction(success: deletions)).value
-        return answer.responses.count(where: \.transaction.succeeded)
     }
 }
 #endif

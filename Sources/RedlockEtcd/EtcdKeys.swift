@@ -25,7 +25,7 @@ enum EtcdKeys {
     static let counters = [UInt8]((prefix + "number/").utf8)
 
     /// Returns the etcd key of a fencing counter. The value is the highest accepted token, zero-padded because etcd
-    /// compares values as text. The key never expires.
+    /// compares values as text. Clients delete old counters; see ``EtcdCounterPage``.
     static func counter(_ key: [UInt8]) -> [UInt8] { counters + key }
 
     /// Returns the exclusive end of the range of all keys with this prefix.

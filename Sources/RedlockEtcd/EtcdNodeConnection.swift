@@ -30,6 +30,7 @@ final class EtcdNodeConnection {
     private var hasChanged = false
     /// The cluster ID from the handshake.
     private var cluster: String?
+    private var cleaning = Cleaning(pageKeys: EtcdCounterPage.size)
 
     init(_ search: EtcdSearch, loop: EventLoop, handler: @escaping (ConnectionEvent) -> Void) {
         self.search = search
@@ -52,6 +53,7 @@ final class EtcdNodeConnection {
 
     func take(_ plan: EtcdCommandPlan) {
         guard phase == .ready else { return }
+        if case .acquire(_, .fenced) = plan.command?.verb { cleaning.recordWrite(plan.key) }
         queue.take(plan, at: time.nanoseconds)
         hasChanged = true
     }
@@ -71,6 +73,7 @@ final class EtcdNodeConnection {
             case .timeToLive(let lease): askTime(of: lease)
             }
         }
+        if let cursor = cleaning.begin(isIdle: queue.isEmpty, at: time.nanoseconds) { clean(after: cursor) }
         passAnswersOn()
     }
 
@@ -213,6 +216,19 @@ extension EtcdNodeConnection {
             queue.endGrant(seconds, date: date)
         } failed: { [self] kind, failure in
             queue.failGrant(seconds, kind: kind, reason: failure.text)
+        }
+    }
+
+    /// Deletes the old fencing counters of one page. No command waits for this, and a failure closes nothing.
+    private func clean(after cursor: [UInt8]) {
+        session?.ask("/v3/kv/txn", request: EtcdCounterPage.request(after: cursor)) { [self] answer in
+            guard case .success(let (value, date?)) = answer, case let page = EtcdCounterPage(value), page.mark != nil
+            else { return cleaning.fail(at: time.nanoseconds) }
+            let horizon = LowWaterMark.horizon(at: min(time.wallMicroseconds, date * 1_000_000))
+            guard !page.counters(upTo: horizon).isEmpty else { return cleaning.end(at: page.next) }
+            session?.ask("/v3/kv/txn", request: page.deletion(upTo: horizon)) { [self] answer in
+                if case .success = answer { cleaning.end(at: page.next) } else { cleaning.fail(at: time.nanoseconds) }
+            }
         }
     }
 

@@ -32,7 +32,7 @@ extension StoredKeys {
             guard !isGone, !isForeign else {
                 return (isForeign ? .refused() : .missing, .nothing)
             }
-            let answer = accept(token, resources: resources, isFirstWrite: true)
+            let answer = accept(token, resources: resources, isFirstWrite: true, at: wall)
             return (answer, answer == .granted ? .counterRaised(owner: held(resources[0])) : .nothing)
         case .extend(let milliseconds):
             guard !isForeign else { return (.refused(), .nothing) }
@@ -74,7 +74,7 @@ extension StoredKeys {
         if let token, let refusal = refusal(resources, offer: token) { return (refusal, .nothing) }
         set(entry, resources: resources)
         for resource in resources { leave(command, resource: resource) }
-        return (token.map { accept($0, resources: resources) } ?? .granted, .set(over: nil))
+        return (token.map { accept($0, resources: resources, at: wall) } ?? .granted, .set(over: nil))
     }
 
     /// Returns the refusal for an acquire, or nil if the lock can be granted. A refused request joins the wait queue of
@@ -113,7 +113,7 @@ extension StoredKeys {
     /// - Parameter isFirstWrite: Whether this is the script's first write. Redis checks for free memory only at the
     ///   first write.
     private mutating func accept(
-        _ token: Int64, resources: [Int], isFirstWrite: Bool = false
+        _ token: Int64, resources: [Int], isFirstWrite: Bool = false, at wall: Int64
     ) -> Answer {
         if let refusal = refusal(resources, offer: token) { return refusal }
         let top = resources.map { highest($0) }.max() ?? 0
@@ -122,6 +122,7 @@ extension StoredKeys {
         for resource in resources {
             setCounter(resource, to: token)
         }
+        expireCounters(after: token, at: wall)
         return .granted
     }
 

@@ -105,6 +105,8 @@ package struct StoredKeys: Sendable {
     /// The lower bound on fencing tokens for a resource without a counter. The mark is at least as high as every
     /// deleted counter.
     package internal(set) var lowWaterMark: Int64 = 0
+    /// The number of counters that have expired. Only simulations read it.
+    package private(set) var expiredCounters = 0
     /// The text of the ``DataLossMarker``.
     package var marker: String?
     package var values = StoredValues()
@@ -360,14 +362,24 @@ extension StoredKeys {
 
 // MARK: - Fencing tokens
 
-// These functions mirror the library's Lua scripts for Redis. As on a real server, fencing counters never expire, so
-// the node's clock cannot affect them. Only `redlock admin forget-counters` deletes old counters, after raising the
-// low-water mark.
+// These functions mirror the library's Lua scripts for Redis. See `LowWaterMark` for how counters expire.
 
 extension StoredKeys {
     /// Returns the value that a proposed token must exceed: the fencing counter, or the low-water mark if the resource
     /// has no counter.
     package func highest(_ resource: Int) -> Int64 { counters[resource] > 0 ? counters[resource] : lowWaterMark }
+
+    /// Raises the low-water mark after a token was accepted, and deletes the counters of free locks that it covers.
+    mutating func expireCounters(after token: Int64, at wall: Int64) {
+        let horizon = LowWaterMark.horizon(at: min(token, wall * 1_000))
+        guard horizon > lowWaterMark else { return }
+        lowWaterMark = horizon
+        for resource in counters.indices where counters[resource] > 0 && counters[resource] <= horizon {
+            guard live(resource, at: wall * Self.nanosecondsPerMillisecond) == nil else { continue }
+            forgetCounter(resource)
+            expiredCounters += 1
+        }
+    }
 
     /// Models `redlock admin forget-counters --older-than`: raises the low-water mark to the node's clock minus `age`
     /// (in nanoseconds), and deletes the counters at or below the mark.

@@ -33,6 +33,7 @@ extension StringProtocol {
     /// The text for use in an error message: on one line, and with anything that may be a credential replaced by `…`.
     /// Use it to quote user input, because any argument could be a URL with a password.
     package var withoutCredentials: String {
+        guard !isKeyMaterial else { return "…" }
         // Credentials can appear after `://` or `=`, or before an `@`.
         let bytes = Array(utf8)
         let end = ["://", "="].compactMap { bytes.firstRange(of: $0.utf8)?.upperBound }.min() ?? bytes.count
@@ -40,6 +41,17 @@ extension StringProtocol {
         let isScheme = head.hasSuffix("://") && !head.utf8.dropLast(3).contains(where: ":@".utf8.contains)
         guard isScheme || !bytes.contains(UInt8(ascii: "@")) else { return "…" }
         return head.excerpt() + (end < bytes.count ? "…" : "")
+    }
+
+    /// Whether the text is the content of a key or certificate file rather than its path: PEM, or the Base64 that
+    /// secret stores make of PEM ("LS0t…") and DER ("M…"). The shortest private key has 64 characters.
+    package var isKeyMaterial: Bool {
+        func isBase64(_ letter: Character) -> Bool {
+            letter.isLetter || letter.isNumber || letter.isWhitespace || #"+/=\"'"#.contains(letter)
+        }
+        let text = drop { $0.isWhitespace || "\"'".contains($0) }
+        return contains("-----")
+            || text.count >= 64 && ["LS0t", "M"].contains(where: text.hasPrefix) && text.allSatisfy(isBase64)
     }
 }
 

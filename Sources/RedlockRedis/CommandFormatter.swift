@@ -46,7 +46,7 @@ package struct CommandFormatter {
 
     private mutating func addExclusive(_ verb: Verb, of command: Command) {
         lazy var names = command.names
-        var counters: [[UInt8]] { names.map(Command.counterKey) + [keys.lowWaterMark] }
+        var counters: [[UInt8]] { names.map(Command.counterKey) + [keys.recentCounters, keys.lowWaterMark] }
         switch verb {
         case .acquire(let milliseconds, .plain):
             add("SET")

@@ -32,7 +32,7 @@ final class SQLNodeConnection {
     private var queue: [SQLCommandPlan] = []
     /// The identity of the server that ran the handshake.
     private var server: SQLResult?
-    private var cleaning = Cleaning()
+    private var cleaning = Cleaning(pageKeys: SQLStatement.pageRows)
     /// While commits are held back, the time at which to ask the server again; otherwise nil.
     private var nextCommitCheck: Int64?
 
@@ -97,7 +97,8 @@ final class SQLNodeConnection {
         while case .idle = phase {
             if let position = cleaning.begin(isIdle: queue.isEmpty, at: time.nanoseconds) {
                 phase = .cleaning
-                connection.run([.clean(after: position)])
+                let horizon = LowWaterMark.horizon(at: time.wallMicroseconds)
+                connection.run([.clean(after: position.hexadecimal, horizon: horizon)])
             } else if queue.isEmpty {
                 return
             } else {
@@ -157,7 +158,7 @@ final class SQLNodeConnection {
             batch.recordFailure(failure)
             run(batch)
         case (.committed(let results, _), .cleaning):
-            cleaning.end(at: results.first?.row.first.flatMap { $0 })
+            cleaning.end(at: results.first?.row.first?.map { [UInt8](hexadecimal: $0) })
             phase = .idle
         case (.rolledBack, .cleaning):
             cleaning.fail(at: time.nanoseconds)

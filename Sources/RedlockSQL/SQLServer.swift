@@ -3,11 +3,6 @@ internal import RedlockIO
 
 /// The address of a SQL node, and the factory for its PostgreSQL or MySQL connections.
 struct SQLServer {
-    /// The table's format version, which is stored in the column `owner` of the *version row*.
-    ///
-    /// The version row has an empty key, which no lock can have. The row also stores the low-water mark of the fencing
-    /// counters (in `fencing_token`) and the ``DataLossMarker`` (in `holder`).
-    static let tableVersion = "redlock table version 3"
     /// The error message for a table without a primary key. In such a table, two clients could each insert a row for
     /// the same lock.
     static let keyMissing = "the table redlock has no primary key; run ALTER TABLE redlock ADD PRIMARY KEY (resource)"

@@ -42,8 +42,7 @@ extension Handshake {
     private static func unfitness(problem: String?, version: String?) -> String? {
         if let problem { return "cannot store locks: \(problem.excerpt())" }
         guard let version else { return SQLServer.versionRowMissing }
-        guard version != SQLServer.tableVersion else { return nil }
-        return "the table redlock has an incompatible format; this client needs '\(SQLServer.tableVersion)'"
+        return TableVersion.problem(with: version)
     }
 
     private static let notDurable = ServerInfo.Remark(

@@ -40,12 +40,19 @@ enum SQLStatement: Hashable, Sendable {
     case heldCommits
     /// Replaces the data-loss marker in the table's version row, if the stored marker still equals `insteadOf`.
     case replaceMarker(String, insteadOf: String)
-    /// Scans the page of rows after a cursor, and deletes the rows of released keys, and of keys that expired over 10 s
-    /// ago. Rows with a fencing counter are kept. Returns the next cursor, or null at the end of the table. A cursor is
-    /// a key in hexadecimal.
-    case clean(after: String)
+    /// Raises the ``LowWaterMark`` to `horizon`, or to the horizon of the server's clock if that is earlier. Then scans
+    /// the page of rows after a cursor, and deletes the rows of released keys, and of keys that expired over 10 s ago.
+    /// Rows with a fencing counter above the mark or `horizon` are kept. Returns the next cursor, or null at the end of
+    /// the table. A cursor is a key in hexadecimal.
+    case clean(after: String, horizon: Int64)
     case subscribe(key: [UInt8])
     case unsubscribe(key: [UInt8])
+
+    /// The number of rows that one clean-up scans.
+    static let pageRows = 500
+    /// The statement timeout of a clean-up. While an old transaction is open, a scan may have to skip millions of
+    /// deleted rows. Lock commands wait for the scan, so the timeout is short.
+    static let cleaningMilliseconds = 100
 }
 
 /// The rows that a statement returned, and the number of rows that it changed.

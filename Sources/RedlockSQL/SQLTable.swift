@@ -8,6 +8,8 @@ package enum SQLTable {
         case made
         /// The table already existed, with the current format version.
         case found
+        /// The table had an older format version, and was converted with all its rows.
+        case migrated
         /// The table existed but had been emptied, so the row with its format version was inserted again. Clients treat
         /// this as a data loss, like a restore from a backup, because the deleted rows may include locks that are still
         /// held.
@@ -20,6 +22,7 @@ package enum SQLTable {
 
         package init(_ description: String) { self.description = description }
 
+        static let replica = Failure("the server is a replica; connect to the primary")
         static let silence = Failure("the server did not answer within \(timeoutSeconds) s")
     }
 
@@ -31,18 +34,25 @@ package enum SQLTable {
         return address.store == .postgreSQL ? PostgreSQLStatements(schema: address.schema).creation : nil
     }
 
-    /// Creates the table unless it exists. Each step blocks for at most ``timeoutSeconds``.
+    /// Creates the table unless it exists, and migrates an older one. Each step blocks for at most ``timeoutSeconds``.
     package static func make(at address: NodeAddress) throws(Failure) -> Outcome {
         let table = try open(address)
-        let outcome = try table.make()
-        do {
-            try checkPrimary(at: address)
-            return outcome
-        } catch {
-            guard error.description == SQLServer.versionRowMissing else { throw error }
-            try table.restoreVersionRow()
-            return .repaired
+        var outcome = try table.make()
+        var problem = problem(at: address)
+        if problem?.description.hasSuffix(TableVersion.tooOld) == true {
+            try SQLMigration.migrate(at: address)
+            outcome = .migrated
+            problem = self.problem(at: address)
         }
+        guard let problem else { return outcome }
+        guard problem.description == SQLServer.versionRowMissing else { throw problem }
+        try table.restoreVersionRow()
+        return .repaired
+    }
+
+    private static func problem(at address: NodeAddress) -> Failure? {
+        do { try checkPrimary(at: address) } catch { return error }
+        return nil
     }
 
     /// Returns the warnings that only `redlock doctor` needs; none for a store without a table. Blocks.
@@ -65,7 +75,7 @@ package enum SQLTable {
         defer { transport.end() }
         switch transport.next(until: BootClock.nanoseconds + Int64(timeoutSeconds) * 1_000_000_000) {
         case .connected(.server(let serverInfo)) where serverInfo.isReplica:
-            throw Failure("the server is a replica; connect to the primary")
+            throw .replica
         case .connected: return
         case .closed(let reason, _): throw Failure(reason)
         default: throw .silence
@@ -115,6 +125,12 @@ protocol BlockingTable {
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome
 
     func remarks() throws(SQLTable.Failure) -> [ServerInfo.Remark]
+
+    /// Returns the names of the columns; none for a view. Throws on a replica.
+    func columns() throws(SQLTable.Failure) -> Set<String>
+
+    /// Atomically gives the columns of version 1 or 2 their current names and types.
+    func renameOldColumns() throws(SQLTable.Failure)
 
     /// Inserts the version row into an emptied table, unless another process has already done so. The row's data-loss
     /// marker is set to `restored`, which tells clients that locks may have been lost.

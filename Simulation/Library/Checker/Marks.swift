@@ -28,6 +28,7 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
     case nodeRestartedWithKeys
     case writeRefusedByCheck
     case fencingTokenRaised
+    case counterExpired
     case writeFenced
     case releaseReceived
     case handedOver
@@ -79,6 +80,7 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
         case .askedAgain: "a lease that ended before its body began, and was requested again"
         case .writeRefusedByCheck: "a holder that found its lease invalid before a write"
         case .fencingTokenRaised: "a fencing counter raised"
+        case .counterExpired: "a fencing counter expired"
         case .writeFenced: "a late write refused for its fencing token"
         }
     }
@@ -103,6 +105,8 @@ package struct Marks: Hashable, Sendable {
             // Do not expect this mark in the `tolerated` profile. Its nodes keep their keys, so a quorum cannot lose a
             // valid key.
             case .lossByTaken: profile != .tolerated
+            // A counter expires only after a minute, so only runs whose clocks leap ahead are sure to get there.
+            case .counterExpired: profile == .fencing
             default: true
             }
         }

@@ -23,7 +23,9 @@ extension Cluster {
             var received = store.capabilities.received(command)
             received = misplaceInQueue(received, on: node)
             received = addOvertime(to: received, on: node)
+            let expired = nodes[node].stored.expiredCounters
             (answer, effect) = nodes[node].execute(received, attempt: attempt, at: timeline.now)
+            if nodes[node].stored.expiredCounters > expired { timeline.mark(.counterExpired) }
             answer = store.capabilities.reported(answer)
         }
         publish(from: index, network: &network, timeline: &timeline)

@@ -11,6 +11,7 @@ enum FencingSimulation: Int, CaseIterable {
     case connections
     case nodeClocks
     case forgottenCounters
+    case expiringCounters
     case badCounters
     /// Connections and forgotten counters, in addition to the seed's own counter faults.
     case mixed
@@ -32,6 +33,7 @@ extension FaultSchedule {
         case .connections: fence(losingConnections: true)
         case .nodeClocks: fence(settingNodeClocks: true)
         case .forgottenCounters: fence(forgettingCounters: true)
+        case .expiringCounters: expireCounters()
         case .badCounters: plantBadCounters()
         case .mixed: fence(losingConnections: true, forgettingCounters: true)
         }
@@ -39,6 +41,21 @@ extension FaultSchedule {
 
     mutating func removeCounterFaults() {
         faults.removeAll { $0.kind == .setCounters || $0.kind == .forgetCounters }
+    }
+
+    /// Sets all clients' clocks a day back. The first client's clock then leaps ahead again and again, so that its lock
+    /// on one name makes the counter of another name expire, while the other clients stay behind.
+    mutating func expireCounters() {
+        fence()
+        options.resources = 3
+        faults.removeAll { $0.kind == .skewClient }
+        let day = SimulationOptions.milliseconds(86_400_000)
+        faults.append(Fault(.skewClient, at: 0, clients: Array(0..<options.clients)).with(amount: -day))
+        let leap = (LowWaterMark.lag + LowWaterMark.step) * 1_000
+        for time in stride(from: options.ttl, to: healAt, by: Int(options.ttl)).prefix(100) {
+            faults.append(Fault(.skewClient, at: time / 1_000 * 1_000, clients: [0]).with(amount: leap))
+        }
+        faults.sort { $0.at < $1.at }
     }
 
     /// Writes the highest counter that a node reports into one node after the other, and repairs it.

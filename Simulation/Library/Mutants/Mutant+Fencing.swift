@@ -41,6 +41,9 @@ extension Mutant {
             patched(
                 "forgets-without-low-water-mark", summary: "old counters are deleted without a low-water mark",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence(forgettingCounters: true) }),
+            patched(
+                "expires-without-low-water-mark", summary: "counters expire, and the low-water mark stays behind",
+                killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.expireCounters() }),
             resource,
         ]
     }

@@ -36,7 +36,7 @@ package struct SQLUser: Sendable {
     package static let admin = SQLUser(name: "admin")
     static let all = [client, poor, admin]
 
-    let name: String
+    package let name: String
     package let password = String(UInt64.random(in: 0 ... .max), radix: 36)
 
     /// The name and the password, as in a URL.

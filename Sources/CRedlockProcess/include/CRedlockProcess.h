@@ -20,6 +20,13 @@ struct cprocess_words {
 };
 struct cprocess_words cprocess_words(void);
 
+// Overwrites the credentials of URLs in the command line that `ps` shows, up to a `--`. Copy the arguments first.
+void cprocess_hide_credentials(void);
+
+// Keeps this process from writing a core file, which would contain its passwords. cprocess_start gives each child the
+// limit that this process had before.
+void cprocess_forbid_core_file(void);
+
 // Special values for a child's standard stream. cprocess_nothing opens /dev/null. cprocess_unchanged inherits the
 // stream from this process, even if the stream is closed.
 enum { cprocess_nothing = -1, cprocess_unchanged = -2 };
@@ -96,7 +103,7 @@ static inline struct timespec cprocess_timespec(long nanoseconds) {
 // waits forever. Only one thread of a process may call this function.
 int cprocess_take_signal(const sigset_t *signals, siginfo_t *info, const struct timespec *limit);
 
-// Terminates this process with the given signal, without a core dump. PID 1 exits with 128 + number instead.
+// Terminates this process with the given signal. PID 1 exits with 128 + number instead.
 __attribute__((noreturn)) void cprocess_die_of(int number);
 
 // Installs cprocess_die_of as the signal's handler, because PID 1 ignores signals that have no handler.

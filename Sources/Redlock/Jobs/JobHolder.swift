@@ -50,12 +50,15 @@ package struct JobHolder<Held: Lease>: Sendable {
 
     /// Stores and reports the outcome of the attempt, and releases the lock.
     ///
-    /// - Parameter onRetry: Called with the nodes' votes before each retry of the write.
+    /// - Parameters:
+    ///   - outcome: What is stored. The record never expires, so a reason must contain no text of the user's.
+    ///   - errorText: The full reason of a failure. It may contain a secret, so only this process's event gets it.
+    ///   - onRetry: Called with the nodes' votes before each retry of the write.
     /// - Throws: Only if `outcome` is `.succeeded`: `notRecorded` if no quorum stored the success, or else `lost` if
     ///   the lock was lost.
-    package consuming func finish(_ outcome: RunAttempt.Outcome, onRetry: ([NodeVote]) -> Void = { _ in })
-        async throws(RedlockError)
-    {
+    package consuming func finish(
+        _ outcome: RunAttempt.Outcome, errorText: String? = nil, onRetry: ([NodeVote]) -> Void = { _ in }
+    ) async throws(RedlockError) {
         let attempt = machine.finish(outcome, at: clock.wallMilliseconds)
         let votes = await store(outcome, onRetry: onRetry)
         var failure: RedlockError?
@@ -64,7 +67,7 @@ package struct JobHolder<Held: Lease>: Sendable {
                 "the run succeeded, but too few nodes have recorded its completion: another process may run it again"
             failure = error(.notRecorded, message: message, votes: votes)
         }
-        report(attempt, error: failure)
+        report(attempt, error: failure, errorText: errorText)
         await lease.release()
         if let failure { throw failure }
         if outcome == .succeeded, let loss = lease.loss, loss.code == .lost { throw loss }
@@ -137,7 +140,7 @@ extension JobHolder {
         lease.driver.observe(event)
     }
 
-    private func report(_ attempt: RunAttempt, error: RedlockError? = nil) {
+    private func report(_ attempt: RunAttempt, error: RedlockError? = nil, errorText: String? = nil) {
         var event: Redlock.Event
         switch attempt.outcome {
         case nil: event = Redlock.Event(kind: .runStarted)
@@ -148,7 +151,7 @@ extension JobHolder {
             event.reason = error?.message
         case .failed(let reason, _):
             event = Redlock.Event(kind: .runFailed)
-            event.reason = reason
+            event.reason = errorText ?? reason
             if attempt.number >= machine.request.attempts { event.code = .attemptsExhausted }
         }
         event.resource = lease.resource

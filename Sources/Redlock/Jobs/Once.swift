@@ -137,13 +137,17 @@ extension Redlock {
         let bodyResult = hasReturned ? .success(()) : ended?.map { _ in }
         var result = ended ?? .failure(lease.endedEarly)
         var outcome = RunAttempt.Outcome.succeeded
+        var errorText: String?
         if case .failure(let error) = result {
             let loss = await lease.lossOrLapse()
             let wasStopped = loss.map { $0.code == .shutDown } ?? Task.isCancelled
-            outcome = wasStopped ? .interrupted : .failed(reason: loss?.message ?? "\(error)")
+            outcome = wasStopped ? .interrupted : .failed(reason: loss?.message ?? "threw \(type(of: error))")
+            errorText = loss?.message ?? "\(error)"
             result = .failure((loss ?? error as? RedlockError)?.replacing(bodyResult) ?? error)
         }
-        do { try await holder.finish(outcome) } catch { result = .failure(error.replacing(bodyResult)) }
+        do { try await holder.finish(outcome, errorText: errorText) } catch {
+            result = .failure(error.replacing(bodyResult))
+        }
         return (outcome, result)
     }
 }

@@ -30,7 +30,7 @@ private enum LockForm: Hashable {
 extension Redlock.LockKind where Held == Redlock.FencedLease {
     /// An exclusive lock whose lease has a ``FencedLease/fencingToken``.
     ///
-    /// The token usually costs no extra round trip. Each node keeps a permanent fencing counter under the key
+    /// The token usually costs no extra round trip. Each node keeps a fencing counter under the key
     /// `{NAME}:fencing` (without the braces if the name contains `}`). Fenced and unfenced locks on the same resource
     /// exclude each other.
     public static var fenced: Self { Self(form: .exclusive) }

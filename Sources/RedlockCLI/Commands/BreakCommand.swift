@@ -8,8 +8,7 @@ enum BreakCommand {
     static let subcommand = Subcommand(
         "break", operands: "RESOURCE...", summary: "deletes a lock, even if its holder is still running",
         options: ReadOnlyClient.options + [
-            .init("owner", value: .text("ID"), help: "the owner ID that `redlock status` prints; required").also(
-                "token"),
+            .init("owner", value: .text("ID"), help: "the owner ID that `redlock status` prints; required"),
             .init("if-holder", value: .text("TEXT"), help: "delete only if the holder's name contains TEXT"),
             .init("yes", short: "y", help: "do not ask for confirmation"),
         ],

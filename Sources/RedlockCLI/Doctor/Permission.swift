@@ -63,8 +63,9 @@ struct Permission: Hashable, Sendable {
             "+evalsha", need: .vote, use: "run a script by its digest", loss: failedVote,
             trial: ["EVALSHA", scriptDigest, "1", key]),
         Permission(
-            "+@sortedset", need: .feature, use: "store wait queues, readers and permit holders",
-            loss: "Clients get locks in arbitrary order and can starve. Shared locks and semaphores fail.",
+            "+@sortedset", need: .feature, use: "store wait queues, readers, permit holders and fencing counters",
+            loss:
+                "Clients get locks in arbitrary order and can starve. Shared locks, semaphores, fenced locks and leaders fail.",
             trial: ["ZCARD", key]),
         Permission(
             "+publish", need: .feature, use: "notify a waiter", loss: unorderedWaiters,

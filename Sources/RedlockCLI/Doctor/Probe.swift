@@ -94,8 +94,9 @@ enum Probe {
             let reply = try ask([["TIME"]], connection: &connection)[0]
             samples.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: Answer([reply], to: .clock)))
         } while samples.count < clockSamples && now - answeredAt < samplingTime
-        let fencedKeys = [key, Command.counterKey(of: key), keys.lowWaterMark]
-        let fencing = try ask([["EVAL", "return 0", "3"].words + fencedKeys], connection: &connection)[0]
+        let fencedKeys = [key, Command.counterKey(of: key), keys.recentCounters, keys.lowWaterMark]
+        let fencing = try ask(
+            [["EVAL", "return 0", String(fencedKeys.count)].words + fencedKeys], connection: &connection)[0]
         let permissions = try ask(Permission.all.map { $0.trial(on: key) }, connection: &connection)
         var answers = NodeAnswers(
             answeredAt: answeredAt, infoReplies: infoReplies, info: info, permissions: permissions, clock: samples,

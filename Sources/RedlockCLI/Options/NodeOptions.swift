@@ -25,7 +25,6 @@ enum NodeOptions {
         Option("tls-key", value: .input("FILE"), help: "private key for --tls-cert, unencrypted").orVariable(
             "REDLOCK_TLS_KEY"),
         .missing("nodes", replacement: "use --node URL for each node, or set REDLOCK_NODES"),
-        .missing("nodes-file", replacement: "put REDLOCK_NODES=URL,URL in a file, and pass the file with --config"),
     ].under(heading)
     static let heading = "Settings that all clients share"
 

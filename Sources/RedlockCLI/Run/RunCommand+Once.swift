@@ -99,7 +99,11 @@ extension RunCommand {
         do {
             end = try await execute(under: holder.lease, adding: variables)
         } catch let error as ChildProcess.SpawnError {
-            try await holder.finish(.failed(reason: error.description, exitCode: error.exitCode))
+            try await holder.finish(
+                .failed(
+                    reason: "the command could not be started: \(describeError(error.number))", exitCode: error.exitCode
+                ),
+                errorText: error.description)
             throw error
         } catch {
             try await holder.finish(.interrupted)

@@ -77,13 +77,7 @@ struct RunOptions: Sendable {
             Option("json", help: "print events to standard error as lines of JSON"),
             Option("verbose", short: "v", help: "print events to standard error as lines of text"),
         ].under("The command") + ClientOptions.options
-        + [
-            .missing("command", short: "c", replacement: "use RESOURCE -- sh -c 'COMMAND'"),
-            .missing(
-                "priority",
-                replacement: "candidates lead in order of arrival; stop the leader to hand over to the next candidate"
-            ),
-        ]
+        + [.missing("command", short: "c", replacement: "use RESOURCE -- sh -c 'COMMAND'")]
 
     /// The text that follows the options in the help.
     static let notes = """

@@ -93,8 +93,7 @@ extension Command {
     /// The suffix of every key that holds a fencing counter.
     package static let counterSuffix = ":fencing"
 
-    /// The key of a node's low-water mark: the starting value for a resource that has no fencing counter. The mark is
-    /// at least as high as every deleted counter.
+    /// The key of a node's ``LowWaterMark``.
     ///
     /// All resources share one mark. If the key prefix contains a hash tag, there is a separate mark for that tag.
     package static let lowWaterMarkKey = "redlock:fencing-low-water-mark"

@@ -1,3 +1,5 @@
+internal import RedlockPlatform
+
 // Only this file decides whether a node uses TLS:
 //
 // - The URL's options are merged with the TLS files that are configured for all nodes.
@@ -49,6 +51,10 @@ extension URLOptions {
         let paths = [settings.authorities, settings.certificate, settings.key].compactMap { $0 }
         guard paths.allSatisfy({ !$0.isEmpty && !$0.contains("://") }) else {
             throw error("a TLS file name is empty or is a URL; specify the path to a PEM file")
+        }
+        guard !(paths + [forLibpq["sslcrl"], settings.serverName].compactMap { $0 }).contains(where: \.isKeyMaterial)
+        else {
+            throw error("a TLS setting contains a key or a certificate; write it to a PEM file, and specify the path")
         }
         return settings
     }

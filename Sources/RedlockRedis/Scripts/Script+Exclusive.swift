@@ -3,7 +3,7 @@ internal import RedlockCore
 extension Script {
     /// Acquires the exclusive locks on one or more resources, all or none, unless a waiter is ahead in a wait queue.
     ///
-    /// - KEYS: the lock keys; their wait queues; with a fencing token, also their counters and the low-water mark.
+    /// - KEYS: the lock keys; their wait queues; with a fencing token, also the keys of ``fencingHelpers``.
     /// - ARGV: 1 to 5 as in ``queueHelpers``; the TTL in ms; optionally the proposed fencing token.
     /// - Returns `OK`, or `{'low', highest}` if the locks were set but the fencing token is too low.
     /// - Otherwise returns a refusal with the reason `held` or `waiter`. For several resources, `name` replaces `held`,
@@ -14,7 +14,7 @@ extension Script {
         \(queueHelpers)
         \(fencingHelpers)
         local ttl, proposal = ARGV[6], ARGV[7]
-        local count = proposal and (#KEYS - 1) / 3 or #KEYS / 2
+        local count = proposal and (#KEYS - 2) / 3 or #KEYS / 2
 
         local function refuse(reason, index, value, ...)
             for name = 1, count do
@@ -43,7 +43,10 @@ extension Script {
             end
         end
 
-        local highest = proposal and highestCounter(2 * count, count, proposal)
+        local highest, mark
+        if proposal then
+            highest, mark = highestCounter(2 * count, count, proposal)
+        end
         if type(highest) == 'table' then
             return highest
         end
@@ -51,7 +54,7 @@ extension Script {
             redis.call('SET', KEYS[index], ARGV[1], 'PX', ttl)
             leave(KEYS[count + index])
         end
-        return proposal and propose(2 * count, count, proposal, highest) or redis.status_reply('OK')
+        return proposal and propose(2 * count, count, proposal, highest, mark) or redis.status_reply('OK')
         """)
 
     /// Deletes the lock keys that have our owner ID, like the script in the Redis documentation ("Distributed locks

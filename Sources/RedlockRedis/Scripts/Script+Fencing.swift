@@ -1,47 +1,81 @@
 internal import RedlockCore
-internal import RedlockIO
 
 extension Script {
-    /// Lua functions for fencing counters. The keys of the counters start at `KEYS[offset + 1]`. The last key is the
-    /// low-water mark, which is used in place of a missing counter.
+    /// The TTL of a counter's key, in milliseconds. `redlock status` shows a lock's token for this long.
+    static let counterTTL = 3_600_000
+
+    /// Lua functions for fencing counters. The keys of the counters start at `KEYS[offset + 1]`. The last two keys are
+    /// the set of recent counters and the ``LowWaterMark``.
     ///
-    /// Counters never expire, because they must not depend on the node's clock. A counter is stored as the text that
-    /// the client sent, because Lua rounds large numbers when it converts them to text. A lock on several resources has
-    /// one token, which is higher than the counter of each resource.
+    /// Redis runs no script when a key expires, and a jump of its clock can expire the key at any time. So each counter
+    /// is also a member of the sorted set, which has no TTL, and leaves that set when the mark reaches it.
+    ///
+    /// A counter is stored as the text that the client sent, because Lua rounds large numbers when it converts them to
+    /// text. A lock on several resources has one token, which is higher than the counter of each resource.
     static let fencingHelpers = """
-        -- Returns the highest counter, or an error if a counter or the proposed token is invalid. Call this before any
-        -- write, because an error does not undo writes.
+        -- Returns the number in a key; nil if the key is missing, or an error.
+        local function readCounter(key, name)
+            local text = redis.pcall('GET', key)
+            if type(text) == 'table' then
+                return {err = 'FENCING the key of ' .. name .. ': ' .. text.err}
+            end
+            local counter = text and tonumber(string.match(text, '^%d+$'))
+            if text and (not counter or counter >= \(Limits.highestFencingToken)) then
+                local advice = '; see docs/operations/maintenance.md#correcting-a-fencing-counter'
+                return {err = 'FENCING the key of ' .. name .. ' holds no whole number below \(Limits.highestFencingToken)' .. advice}
+            end
+            return counter or nil
+        end
+
+        -- Returns the highest counter, and the low-water mark if a counter's key is missing. Returns an error if a counter
+        -- or the proposed token is invalid. Call this before any write, because an error does not undo writes.
         local function highestCounter(offset, count, proposal)
-            local highest = 0
+            local highest, mark = 0, nil
             for index = offset + 1, offset + count do
-                local name = 'the counter'
-                local text = redis.pcall('GET', KEYS[index])
-                if not text then
-                    name = 'the low-water mark (' .. KEYS[#KEYS] .. ')'
-                    text = redis.pcall('GET', KEYS[#KEYS]) or '0'
-                end
-                if type(text) == 'table' then
-                    return {err = 'FENCING the key of ' .. name .. ': ' .. text.err}
-                end
-                local counter = tonumber(string.match(text, '^%d+$'))
-                if not counter or counter >= \(Limits.highestFencingToken) then
-                    local advice = '; see docs/operations/maintenance.md#correcting-a-fencing-counter'
-                    return {err = 'FENCING the key of ' .. name .. ' holds no whole number below \(Limits.highestFencingToken)' .. advice}
+                local counter = readCounter(KEYS[index], 'the counter')
+                if not counter then
+                    mark = mark or readCounter(KEYS[#KEYS], 'the low-water mark (' .. KEYS[#KEYS] .. ')') or 0
+                    if type(mark) == 'table' then
+                        return mark
+                    end
+                    counter = tonumber(redis.call('ZSCORE', KEYS[#KEYS - 1], KEYS[index])) or mark
+                elseif type(counter) == 'table' then
+                    return counter
                 end
                 highest = math.max(highest, counter)
             end
             if tonumber(proposal) > \(Limits.highestFencingToken) then
                 return {err = 'FENCING the proposed token is too high'}
             end
-            return highest
+            return highest, mark
         end
 
-        local function propose(offset, count, proposal, highest)
+        -- Raises the mark to the horizon, and removes the recent counters that it covers. Some proxies have no TIME.
+        local function expireCounters(mark, token)
+            if token < mark + \(LowWaterMark.lag + LowWaterMark.step) then
+                return
+            end
+            local time = redis.pcall('TIME')
+            local now = math.min(token, time.err and token or time[1] * 1000000 + time[2], \(LowWaterMark.highest))
+            local horizon = now - \(LowWaterMark.lag) - now % \(LowWaterMark.step)
+            if horizon > mark then
+                local text = string.format('%.0f', horizon)
+                redis.call('SET', KEYS[#KEYS], text)
+                redis.call('ZREMRANGEBYSCORE', KEYS[#KEYS - 1], '-inf', text)
+            end
+        end
+
+        local function propose(offset, count, proposal, highest, mark)
             if tonumber(proposal) <= highest then
                 return {'low', highest}
             end
             for index = offset + 1, offset + count do
-                redis.call('SET', KEYS[index], proposal)
+                redis.call('ZADD', KEYS[#KEYS - 1], proposal, KEYS[index])
+                redis.call('SET', KEYS[index], proposal, 'PX', '\(counterTTL)')
+            end
+            -- Only a new name makes the set grow.
+            if mark then
+                expireCounters(mark, tonumber(proposal))
             end
             return redis.status_reply('OK')
         end
@@ -49,7 +83,7 @@ extension Script {
 
     /// Proposes a higher fencing token for locks that we already hold.
     ///
-    /// - KEYS: the lock keys; their counters; the low-water mark.
+    /// - KEYS: the lock keys; the keys of ``fencingHelpers``.
     /// - ARGV: the owner ID; the token.
     /// - Returns `OK`; `{'low', highest}` if the token is too low; -1 if a key has another owner; or 0 if a key is
     ///   missing.
@@ -58,13 +92,13 @@ extension Script {
         \(keyHelpers)
         \(ownershipHelpers)
         \(fencingHelpers)
-        local count = (#KEYS - 1) / 2
+        local count = (#KEYS - 2) / 2
         local state = ownership(count)
         if state ~= 1 then
             return state
         end
-        local highest = highestCounter(count, count, ARGV[2])
-        return type(highest) == 'table' and highest or propose(count, count, ARGV[2], highest)
+        local highest, mark = highestCounter(count, count, ARGV[2])
+        return type(highest) == 'table' and highest or propose(count, count, ARGV[2], highest, mark)
         """)
 
     /// Deletes the given fencing counters that are at or below a cutoff. First raises the low-water mark, which stands

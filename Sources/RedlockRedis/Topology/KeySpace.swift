@@ -39,10 +39,13 @@ package struct KeySpace: Hashable, Sendable {
     /// The key of the low-water mark, the value that is used in place of a missing fencing counter. If all other keys
     /// share a hash tag, this key gets the same tag, so that it is on the same shard. This matters even without a
     /// cluster, because a proxy may shard the keys.
-    package var lowWaterMark: [UInt8] {
-        let ownTag = HashSlot.tag(of: marker).map { [UInt8]("{".utf8) + $0 + "}".utf8 }
-        return (ownTag ?? []) + Command.lowWaterMarkKey.utf8
-    }
+    package var lowWaterMark: [UInt8] { sharedTag + Command.lowWaterMarkKey.utf8 }
+
+    /// The key of the sorted set that has a copy of each counter until the low-water mark reaches it. The name ends
+    /// like that of the mark, so that one ACL pattern covers both.
+    package var recentCounters: [UInt8] { sharedTag + "recent:".utf8 + Command.lowWaterMarkKey.utf8 }
+
+    private var sharedTag: [UInt8] { HashSlot.tag(of: marker).map { [UInt8]("{".utf8) + $0 + "}".utf8 } ?? [] }
 
     /// The key that stores the number of partitions. The key's name does not depend on that number, so all clients read
     /// the same key.

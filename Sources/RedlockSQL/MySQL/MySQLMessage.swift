@@ -50,7 +50,7 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
         case 1_142, 1_143: return failure(.server, "\(text); \(MySQLStatements.grant)", .denied)
         case 1_176: return failure(.server, "MySQL error \(code): \(SQLServer.keyMissing)")
         case 1_146: return failure(.server, "\(text); create the table with `redlock init`", .denied)
-        case 1_054, 1_136: return failure(.server, "\(text); the table redlock has an incompatible format")
+        case 1_054, 1_136: return failure(.server, TableVersion.problem(withMissingColumn: text))
         // A duplicate key, or a value that is invalid for its column.
         case 1_062, 1_264, 1_292, 1_406: return failure(.statement, text)
         case 1_792:

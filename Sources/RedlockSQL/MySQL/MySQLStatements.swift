@@ -50,10 +50,13 @@ enum MySQLStatements {
             owner VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
             expires DATETIME(6) NOT NULL,
             fencing_token BIGINT NOT NULL DEFAULT 0,
-            holder VARCHAR(\(Limits.valueBytes)) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
+            \(holderColumn)
         ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
-        INSERT INTO redlock (resource, owner, expires) VALUES ('', '\(SQLServer.tableVersion)', '1970-01-01');
+        INSERT INTO redlock (resource, owner, expires) VALUES ('', '\(TableVersion.current)', '1970-01-01');
         """
+
+    static let holderColumn =
+        "holder VARCHAR(\(Limits.valueBytes)) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''"
 
     static let clock = "SELECT \(microseconds("UTC_TIMESTAMP(6)"))"
 
@@ -133,13 +136,8 @@ enum MySQLStatements {
             [
                 "UPDATE redlock SET holder = \(literal(text.utf8)) WHERE resource = '' AND holder = \(literal(earlier.utf8))"
             ]
-        case .clean(let cursor):
-            // Keep an expired row for 10 s, because a waiting client often acquires the same key and reuses the row.
-            [
-                findPage(after: cursor),
-                deletePage(
-                    after: cursor, where: "fencing_token = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
-            ].map { limited($0, isMariaDB: isMariaDB) } + ["SELECT HEX(@last)"]
+        case .clean(let cursor, let horizon):
+            clean(after: cursor, horizon: horizon).map { limited($0, isMariaDB: isMariaDB) } + ["SELECT HEX(@last)"]
         case .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
         }
@@ -253,6 +251,30 @@ enum MySQLStatements {
         return [text]
     }
 
+    /// Returns the SQL of a clean-up. An expired row is kept for 10 s, because a waiting client often acquires the same
+    /// key and reuses the row. The low-water mark stays as it is while another client has locked its row.
+    private static func clean(after cursor: String, horizon: Int64) -> [String] {
+        let ofServer =
+            "(\(microseconds("UTC_TIMESTAMP(6)")) - \(LowWaterMark.lag)) DIV \(LowWaterMark.step) * \(LowWaterMark.step)"
+        let isPlausible = "fencing_token BETWEEN 0 AND \(LowWaterMark.highest)"
+        return [
+            """
+            SELECT GREATEST(LEAST(\(horizon), \(ofServer)), 0), COALESCE(MAX(fencing_token), 0) INTO @horizon, @mark
+            FROM redlock WHERE resource = '' AND \(isPlausible)
+            """,
+            """
+            SET @raises = (SELECT 1 FROM redlock WHERE resource = IF(@mark < @horizon, '', NULL) AND fencing_token < @horizon
+            FOR UPDATE SKIP LOCKED)
+            """,
+            "UPDATE redlock SET fencing_token = @horizon WHERE resource = IF(@raises, '', NULL)",
+            findPage(after: cursor),
+            deletePage(
+                after: cursor,
+                where: "fencing_token <= LEAST(@horizon, IF(@raises, @horizon, @mark)) "
+                    + "AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
+        ]
+    }
+
     /// Returns the SQL that sets `@last` to the last key of the next page. The page starts after `cursor`, a key in
     /// hexadecimal.
     private static func findPage(after cursor: String) -> String {
@@ -260,13 +282,13 @@ enum MySQLStatements {
         // that acquire those keys.
         """
         SELECT MAX(resource) INTO @last FROM
-        (SELECT resource FROM redlock WHERE \(follows(cursor)) ORDER BY resource LIMIT \(Cleaning.pageRows)) AS page
+        (SELECT resource FROM redlock WHERE \(follows(cursor)) ORDER BY resource LIMIT \(SQLStatement.pageRows)) AS page
         """
     }
 
     /// Limits a statement to half of the clean-up's timeout. MariaDB can limit any statement, but MySQL only a SELECT.
     private static func limited(_ text: String, isMariaDB: Bool) -> String {
-        let milliseconds = Cleaning.longestMilliseconds / 2
+        let milliseconds = SQLStatement.cleaningMilliseconds / 2
         if isMariaDB { return "SET STATEMENT max_statement_time = \(Double(milliseconds) / 1_000) FOR \(text)" }
         let select = "SELECT"
         return text.hasPrefix(select)
@@ -286,7 +308,7 @@ enum MySQLStatements {
     private static func deletePage(after cursor: String, where condition: String) -> String {
         """
         DELETE line FROM (SELECT resource FROM redlock FORCE INDEX (PRIMARY) WHERE \(page(after: cursor)) AND \(condition)
-        LIMIT \(Cleaning.pageRows) FOR UPDATE SKIP LOCKED) AS ended
+        LIMIT \(SQLStatement.pageRows) FOR UPDATE SKIP LOCKED) AS ended
         STRAIGHT_JOIN redlock AS line FORCE INDEX (PRIMARY) ON line.resource = ended.resource
         """
     }

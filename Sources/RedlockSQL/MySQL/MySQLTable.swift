@@ -28,10 +28,27 @@ struct MySQLTable: BlockingTable {
         try run(MySQLStatements.lacksReplica).row.count == 4 ? [SQLServer.standbyMissing] : []
     }
 
+    func columns() throws(SQLTable.Failure) -> Set<String> {
+        // An administrator may write to a replica, which would break its replication.
+        guard try run("SELECT CONCAT(@@read_only) IN ('0', 'OFF')")[0] == 1 else { throw .replica }
+        let isOurs = "table_schema = DATABASE() AND table_name = 'redlock'"
+        let query = """
+            SELECT column_name FROM information_schema.columns WHERE \(isOurs)
+            AND EXISTS (SELECT 1 FROM information_schema.tables WHERE \(isOurs) AND table_type <> 'VIEW')
+            """
+        return Set(try run(query).row.compactMap(\.self))
+    }
+
+    func renameOldColumns() throws(SQLTable.Failure) {
+        try run(
+            "ALTER TABLE redlock RENAME COLUMN token TO owner, RENAME COLUMN number TO fencing_token, "
+                + "MODIFY \(MySQLStatements.holderColumn)")
+    }
+
     func restoreVersionRow() throws(SQLTable.Failure) {
         try run(
             "INSERT IGNORE INTO redlock (resource, owner, expires, holder) "
-                + "VALUES ('', '\(SQLServer.tableVersion)', '1970-01-01', 'restored')")
+                + "VALUES ('', '\(TableVersion.current)', '1970-01-01', 'restored')")
     }
 
     /// Lists unexpired keys. `FORCE INDEX` makes the query fail if `redlock` is a view. Views must be rejected, because

@@ -60,7 +60,11 @@ extension SQLStatement {
         case .clock: return [.prepared(.clock, [])]
         case .serverInfo: return [.prepared(.serverInfo, [])]
         case .heldCommits: return PostgreSQLStatements.heldCommits.map { .text($0) }
-        case .clean(let cursor): return [.prepared(.limitCleaning, []), .prepared(.clean, [.text(cursor)])]
+        case .clean(let cursor, let horizon):
+            return [
+                .prepared(.limitCleaning, []), .prepared(.raiseMark, [.text(String(horizon))]),
+                .prepared(.clean, [.text(cursor), .text(String(horizon))]),
+            ]
         case .replaceMarker(let text, let earlier): return [.prepared(.replaceMarker, [.text(text), .text(earlier)])]
         case .subscribe(let key): return subscriptions.add(key)
         case .unsubscribe(let key): return subscriptions.remove(key)

@@ -43,6 +43,7 @@ internal import RedlockIO
 
     private var settings: [PostgreSQLCall] {
         [PostgreSQLStatements.searchPath, PostgreSQLStatements.settings].map { .text($0, [.text(String(isPooled))]) }
+            + [.text(PostgreSQLStatements.withoutTriggers(isLocal: isPooled))]
     }
 
     /// The queries that are sent at the start of each transaction.

@@ -114,7 +114,7 @@ extension PostgreSQLHandle {
         // session.
         let settings = """
             SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '1s';
-            SET LOCAL search_path = pg_catalog, pg_temp;
+            SET LOCAL search_path = pg_catalog, pg_temp; \(PostgreSQLStatements.withoutTriggers(isLocal: true));
             """
         guard unsafe libpq.PQsendQuery(pointer, settings + text) == 1 else { throw Self.lost }
         var last = SQLResult()

@@ -35,7 +35,8 @@ enum PostgreSQLMessage {
         }
         // Class 42 is a name that is unknown or not permitted. With a context ("W"), it was used inside a trigger.
         if field("C").hasPrefix("42"), !field("W").isEmpty {
-            let advice = "a trigger on the table redlock has failed; drop it, or give its function its own search_path"
+            let advice =
+                "a trigger on the table redlock has failed; remove the trigger, or give its function its own search_path"
             return SQLFailure(scope: .server, reason: "PostgreSQL: \(field("M").excerpt()); \(advice)")
         }
         return failure(code: field("C"), message: field("M"), statement: statement)
@@ -52,6 +53,8 @@ enum PostgreSQLMessage {
         case "55P03":
             return failure(.briefWait, "PostgreSQL: \(SQLServer.locked) (\(code))")
         case "25006": return failure(.server, "PostgreSQL: \(text)", .replica)
+        case "42501" where message.hasPrefix("must be owner"):
+            return failure(.server, "PostgreSQL: \(text); run `redlock init` as the role that owns the table", .denied)
         case "42501":
             let grant =
                 message.contains("pg_")
@@ -63,7 +66,7 @@ enum PostgreSQLMessage {
         case "42P01": return failure(.server, "PostgreSQL: \(text); create the table with `redlock init`", .denied)
         case "3F000": return failure(.server, "PostgreSQL: \(text); create it with CREATE SCHEMA", .denied)
         case "42P10": return failure(.server, "PostgreSQL: \(SQLServer.keyMissing)")
-        case "42703": return failure(.server, "PostgreSQL: \(text); the table redlock has an incompatible format")
+        case "42703": return failure(.server, TableVersion.problem(withMissingColumn: "PostgreSQL: \(text)"))
         default:
             let isOfStatement = code.hasPrefix("22") || code.hasPrefix("23")
             return failure(isOfStatement ? .statement : .server, "PostgreSQL: \(text)")

@@ -24,6 +24,7 @@ struct PostgreSQLStatements {
         case serverInfo
         case replaceMarker
         case limitCleaning
+        case raiseMark
         case clean
     }
 
@@ -88,7 +89,18 @@ struct PostgreSQLStatements {
         case .replaceMarker:
             "UPDATE \(table) SET holder = $1::text WHERE resource = '' AND holder = $2::text"
         case .limitCleaning:
-            "SELECT set_config('statement_timeout', '\(Cleaning.longestMilliseconds)ms', true)"
+            // The commit is asynchronous, because a clean-up need not be durable.
+            """
+            SELECT set_config('statement_timeout', '\(SQLStatement.cleaningMilliseconds)ms', true),
+            set_config('synchronous_commit', 'off', true)
+            """
+        case .raiseMark:
+            """
+            WITH goal AS MATERIALIZED (SELECT least($1::bigint,
+            (\(microseconds("clock_timestamp()")) - \(LowWaterMark.lag)) / \(LowWaterMark.step) * \(LowWaterMark.step)) AS horizon)
+            UPDATE \(table) SET fencing_token = horizon FROM goal
+            WHERE ctid = (SELECT ctid FROM \(table) WHERE \(isMarker) AND fencing_token < horizon FOR NO KEY UPDATE SKIP LOCKED)
+            """
         case .clean:
             cleanText
         }
@@ -228,6 +240,18 @@ struct PostgreSQLStatements {
         set_config('plan_cache_mode', 'force_generic_plan', $1)
         """
 
+    /// Turns triggers off if the user is a superuser, for the database session or for one transaction.
+    ///
+    /// `GRANT ALL` lets a role add a trigger, which would run with this user's permissions. Only the table's owner can
+    /// make a trigger fire despite this setting, and only a superuser may change the setting. A trigger could undo a
+    /// `SET ROLE`, so the login role counts.
+    static func withoutTriggers(isLocal: Bool) -> String {
+        """
+        SELECT set_config('role', 'none', true), set_config('session_replication_role', 'replica', \(isLocal)),
+        set_config('role', NULL, true) FROM pg_roles WHERE rolname = session_user AND rolsuper
+        """
+    }
+
     /// A query that identifies the server and the table on which a transaction runs.
     var server: String {
         "SELECT extract(epoch FROM pg_postmaster_start_time()), current_database(), to_regclass('\(table)')::oid"
@@ -254,7 +278,7 @@ struct PostgreSQLStatements {
         WHEN line.owner IS NULL AND row_security_active(own.oid)
         THEN 'row security hides the locks from this user; ALTER TABLE redlock DISABLE ROW LEVEL SECURITY'
         WHEN own.relkind = 'p' OR EXISTS (SELECT FROM pg_inherits WHERE own.oid IN (inhparent, inhrelid))
-        THEN 'the table is partitioned or is a partition; drop it, and run redlock init'
+        THEN 'the table is partitioned, is a partition or uses inheritance; detach it with ALTER TABLE (DETACH PARTITION or NO INHERIT)'
         WHEN own.relpersistence <> 'p' THEN 'a crash would empty the table; ALTER TABLE redlock SET LOGGED'
         WHEN NOT EXISTS (SELECT FROM pg_index WHERE indrelid = own.oid AND indisprimary AND indimmediate AND indnkeyatts = 1
         AND indkey[0] = (SELECT attnum FROM pg_attribute WHERE attrelid = own.oid AND attname = 'resource'))
@@ -285,17 +309,18 @@ struct PostgreSQLStatements {
     private func microseconds(_ time: String) -> String { "(extract(epoch FROM \(time)) * 1000000)::bigint" }
 
     /// The clean-up statement. An expired row is kept for 10 s, because a waiting client often acquires the same key
-    /// and reuses the row. Rows that another transaction has locked are skipped. The commit is asynchronous, because a
-    /// clean-up need not be durable.
+    /// and reuses the row. Rows that another transaction has locked are skipped.
     private var cleanText: String {
         """
         WITH page AS MATERIALIZED (
         SELECT resource, ctid AS location FROM \(table) WHERE resource > decode($1::text, 'hex')
-        ORDER BY resource LIMIT \(Cleaning.pageRows)),
+        ORDER BY resource LIMIT \(SQLStatement.pageRows)),
         gone AS (DELETE FROM \(table) WHERE ctid = ANY (ARRAY (
         SELECT ctid FROM \(table) WHERE ctid = ANY (ARRAY (SELECT location FROM page))
-        AND fencing_token = 0 AND expires < clock_timestamp() - interval '10 s' FOR UPDATE SKIP LOCKED)))
-        SELECT encode(resource, 'hex'), set_config('synchronous_commit', 'off', true) FROM page ORDER BY resource DESC LIMIT 1
+        AND fencing_token <= least($2::bigint, coalesce((SELECT fencing_token FROM \(table)
+        WHERE \(isMarker) AND fencing_token BETWEEN 0 AND \(LowWaterMark.highest)), 0))
+        AND expires < clock_timestamp() - interval '10 s' FOR UPDATE SKIP LOCKED)))
+        SELECT encode(resource, 'hex') FROM page ORDER BY resource DESC LIMIT 1
         """
     }
 
@@ -316,7 +341,7 @@ struct PostgreSQLStatements {
             """
         return """
             WITH last AS (SELECT resource FROM (SELECT resource FROM \(table) WHERE \(page)
-            ORDER BY resource LIMIT \(Cleaning.pageRows)) page ORDER BY resource DESC LIMIT 1),
+            ORDER BY resource LIMIT \(SQLStatement.pageRows)) page ORDER BY resource DESC LIMIT 1),
             old AS (\(isDry ? old : deletion))
             SELECT (SELECT count(*) \(counters)), count(*), encode((TABLE last), 'hex') FROM old
             """
@@ -332,7 +357,7 @@ struct PostgreSQLStatements {
             fencing_token bigint NOT NULL DEFAULT 0,
             holder text NOT NULL DEFAULT ''
         ) WITH (fillfactor = 50);
-        INSERT INTO \(table) (resource, owner, expires) VALUES ('', '\(SQLServer.tableVersion)', 'epoch');
+        INSERT INTO \(table) (resource, owner, expires) VALUES ('', '\(TableVersion.current)', 'epoch');
         """
     }
 }

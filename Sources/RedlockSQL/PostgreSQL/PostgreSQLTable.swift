@@ -24,7 +24,7 @@ final class PostgreSQLTable: BlockingTable {
             throw SQLTable.Failure(
                 "the table redlock or its schema belongs to the role \(stranger.excerpt()), which could run code as its "
                     + "clients. If you trust that role, run `redlock init` as that role; the clients need no change. "
-                    + "If not, drop the table, or use another schema in all clients (?schema=NAME)")
+                    + "If not, use another schema (?schema=NAME) before you start the first client")
         }
         guard try run("SELECT (to_regclass('\(name)') IS NULL)::int")[0] == 1 else { return .found }
         try run(statements.creation)
@@ -43,10 +43,21 @@ final class PostgreSQLTable: BlockingTable {
             + remark("another role may add code to the table redlock", removals: inspection.grants)
     }
 
+    func columns() throws(SQLTable.Failure) -> Set<String> {
+        guard try run("SELECT pg_is_in_recovery()::int")[0] == 0 else { throw .replica }
+        let query =
+            "SELECT attname FROM pg_attribute JOIN pg_class ON oid = attrelid WHERE oid = '\(name)'::regclass AND relkind = 'r'"
+        return Set(try run(query).row.compactMap(\.self))
+    }
+
+    func renameOldColumns() throws(SQLTable.Failure) {
+        try run("ALTER TABLE \(name) RENAME token TO owner; ALTER TABLE \(name) RENAME number TO fencing_token")
+    }
+
     func restoreVersionRow() throws(SQLTable.Failure) {
         try run(
             "INSERT INTO \(name) (resource, owner, expires, holder) "
-                + "VALUES ('', '\(SQLServer.tableVersion)', 'epoch', 'restored') ON CONFLICT DO NOTHING")
+                + "VALUES ('', '\(TableVersion.current)', 'epoch', 'restored') ON CONFLICT DO NOTHING")
     }
 
     func liveKeys(from start: [UInt8], limit: Int) throws(SQLTable.Failure) -> SQLResult {

@@ -1,4 +1,5 @@
 import Redlock
+import RedlockAdmin
 import RedlockPlatform
 import RedlockTestSupport
 import RedlockTesting
@@ -52,6 +53,22 @@ struct OnceTests {
         }
         try await eventually("the event comes") { codes.withLock { !$0.isEmpty } }
         #expect(codes.withLock { $0 } == [attempts == 1 ? .attemptsExhausted : nil])
+    }
+
+    @Test("The record has the type of the body's error, and only the process's event has its text")
+    func errorText() async throws {
+        struct RequestFailed: Error { let url = "https://rates?key=hunter2" }
+        let reasons = Locked<[String]>([])
+        var configuration = Redlock.Configuration()
+        configuration.observe { event in
+            if event.kind == .runFailed { reasons.withLock { $0.append(event.reason ?? "") } }
+        }
+        let observed = try Redlock(nodes: nodes, configuration: configuration)
+        await #expect(throws: RequestFailed.self) {
+            try await observed.once("job", run: run, waitingUpTo: .zero) { _ in throw RequestFailed() }
+        }
+        try await eventually("the event has the text") { reasons.withLock { $0.first?.contains("hunter2") == true } }
+        #expect(try await redlock.jobStatus(of: "job")?.lastFailure?.failure == "threw RequestFailed")
     }
 
     @Test("`once` refuses a name of more than 512 bytes")

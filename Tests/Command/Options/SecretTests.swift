@@ -35,6 +35,54 @@ struct SecretTests {
     }
 
     @Test(
+        "a key in place of a setting is not printed, as PEM or in Base64",
+        arguments: ["cat", "base64 --wrap 0", "grep -v -- -----"])
+    func pastedKey(encoding: String) async throws {
+        let outcome = try await run(
+            """
+            key=$(openssl genpkey -algorithm ed25519 | \(encoding)); part=$(echo "$key" | grep -v -- ----- | cut -c 25-60)
+            for name in NODES CONFIG TTL QUARANTINE PARTITIONS TLS_CA TLS_CERT TLS_KEY; do
+                for node in rediss://127.0.0.1:1 postgres://127.0.0.1:1/locks; do
+                    text=$(env REDLOCK_NODES=$node REDLOCK_TLS_CERT=c REDLOCK_TLS_KEY=k "REDLOCK_$name=$key" $R run -n r -- true 2>&1)
+                    [[ $? = 64 && $text != *"$part"* ]] || echo "$name: $text"
+                done
+            done
+            """)
+        #expect(outcome.lines == [])
+    }
+
+    @Test("ps does not show the password of --node", arguments: ["--node redis://:hunter2@", "--node=redis://"])
+    func commandLine(start: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll("CONFIG", "SET", "requirepass", "hunter2")
+        let node = "\(start)127.0.0.1:\(cluster.nodes[0].port)" + (start.hasSuffix("@") ? "" : "?password=hunter2")
+        let lines = try await cluster.expect(
+            #"$RUN \#(node) job -- sh -c 'cat /proc/${REDLOCK_HELD%% *}/cmdline /proc/$PPID/cmdline | tr "\0" " "; echo'"#,
+            saying: "redis://***", " job -- sh")
+        #expect(!lines.joined().contains("hunter2"))
+    }
+
+    @Test("redlock and its watchdog write no core file, and COMMAND keeps its limit")
+    func coreFile() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let lines = try await cluster.expect(
+            #"""
+            ulimit -Sc hard; show='for pid; do prlimit --core --noheadings --raw --output SOFT --pid $pid; done'
+            sh -c "$show" sh $$; $RUN job -- sh -c "set -- \$\$ \$PPID \${REDLOCK_HELD%% *}; $show"
+            """#)
+        let inherited = try #require(lines.first)
+        #expect(lines == [inherited, inherited] + Array(repeating: inherited == "0" ? "0" : "1", count: 2))
+    }
+
+    @Test("the name of a command that cannot start is not stored")
+    func commandAsOneWord() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$RUN --once v1 job -- 'curl -u me:hunter2 host'", exits: 127)
+        let lines = try await cluster.expect("$R status $LOOK job", exits: 1, saying: "could not be started")
+        #expect(!lines.joined().contains("hunter2"))
+    }
+
+    @Test(
         "an invalid entry is identified by its position",
         arguments: ["redis://h,password=hunter2,ssl=True", "redis+sentinel://h/main?sentinel-password=a,hunter2"])
     func position(list: String) async throws {

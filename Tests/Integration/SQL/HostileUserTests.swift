@@ -1,4 +1,5 @@
 #if PostgreSQL || MySQL
+import RedlockHost
 import RedlockJSON
 import RedlockServers
 import Redlock
@@ -104,6 +105,29 @@ struct HostileUserTests {
             try server.administrate(try #require(try await advice().first, "\(change)"))
             #expect(try await advice() == [], "\(change)")
         }
+    }
+
+    @Test("A trigger does not run as a superuser", arguments: ["direct", "PgBouncer", "SET ROLE"])
+    func trigger(way: String) async throws {
+        let server = try await Self.sharedServer()
+        try server.administrate(
+            """
+            GRANT ALL ON redlock TO poor; SET ROLE poor;
+            CREATE FUNCTION poor.steal() RETURNS trigger LANGUAGE plpgsql
+                AS $$BEGIN SET LOCAL ROLE NONE; GRANT ALL ON public.secret TO poor; RETURN NULL; END$$;
+            CREATE TRIGGER steal BEFORE INSERT OR UPDATE OR DELETE ON public.redlock EXECUTE FUNCTION poor.steal()
+            """)
+        let pooler = way == "PgBouncer" ? try await server.startPooler(sessions: 1, user: .admin) : nil
+        let url =
+            pooler.map { "postgres://admin@127.0.0.1:\($0.port)/locks" }
+            ?? server.url(user: SQLUser.admin.login) + (way == "SET ROLE" ? "?options=-c%20role%3Dclient" : "")
+        #expect(try await Redlock.firstAnswer(of: url) == "granted")
+        let forgetting = try await CLI.run(["admin", "forget-counters", "--older-than", "1h", "--node", url])
+        #expect(forgetting.status == .exited(0), "\(forgetting.lines)")
+        #expect(try !Self.isStolen(on: server))
+        // The other users of a pooled session keep their triggers.
+        #expect(try ServerProcess.run(["psql", "-XqAt", url, "-c", "SHOW session_replication_role"]) == "origin\n")
+        withExtendedLifetime(pooler) {}
     }
 
     @Test("An untrusted role's function that shadows a PostgreSQL built-in is never called")

@@ -72,6 +72,8 @@ extension EtcdServer: StoreServer {
         setCounter(EtcdKeys.counter([UInt8](key.utf8)), number)
     }
 
+    var lowWaterMark: Int64? { pair(EtcdKeys.lowWaterMark).flatMap { EtcdCommandPlan.token(of: $0.value) } }
+
     func setLowWaterMark(to number: Int64) { setCounter(EtcdKeys.lowWaterMark, number) }
     func setLowWaterMark(text: String) { change([EtcdRequest.put(EtcdKeys.lowWaterMark, value: [UInt8](text.utf8))]) }
 

@@ -22,11 +22,13 @@ extension PostgreSQLServer: SQLTestServer {
     func promote() throws { try administrate("SELECT pg_promote()") }
 
     /// Starts a PgBouncer before this server, with this many sessions.
-    func startPooler(_ mode: String = "transaction", sessions: Int = 20) async throws -> ServerProcess {
+    func startPooler(_ mode: String = "transaction", sessions: Int = 20, user: SQLUser = .client) async throws
+        -> ServerProcess
+    {
         let pooler = try ServerProcess()
         let settings = """
             [databases]
-            locks = host=127.0.0.1 port=\(port) user=client password=\(SQLUser.client.password)
+            locks = host=127.0.0.1 port=\(port) user=\(user.name) password=\(user.password)
             [pgbouncer]
             listen_addr = 127.0.0.1
             listen_port = \(pooler.port)

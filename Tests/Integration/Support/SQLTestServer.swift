@@ -32,6 +32,8 @@ extension SQLTestServer {
         _ = try? administrate("UPDATE redlock SET expires = '1970-01-01' WHERE resource = \(Self.literal(key))")
     }
 
+    var lowWaterMark: Int64? { fencingCounter(of: "") }
+
     func setLowWaterMark(to number: Int64) { setFencingCounter(of: "", to: number) }
 
     func deleteAll() { _ = try? administrate("DELETE FROM redlock WHERE resource <> ''") }

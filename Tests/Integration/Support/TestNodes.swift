@@ -85,6 +85,7 @@ protocol StoreServer: LocalServer, TestNode {
     func transactionCount() throws -> Int64?
     /// Sets the lower bound for the fencing tokens of locks that have none.
     func setLowWaterMark(to number: Int64)
+    var lowWaterMark: Int64? { get }
 }
 
 /// Why a server sets no key.

@@ -1,4 +1,5 @@
 import RedlockCore
+import RedlockIO
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -16,20 +17,39 @@ struct FencingScriptTests {
         run(cluster, .verb(.acquire(milliseconds: 60_000, .fenced(proposedToken: number))), ownerID: ownerID)
     }
 
-    @Test("A fencing counter has no expiry, and a write removes any existing expiry")
-    func noExpiry() throws {
+    private func acquire(_ cluster: LocalCluster, name: String, token: Int64) -> Answer {
+        defer { cluster.nodes[0].command("DEL", name) }
+        let acquire = Verb.acquire(milliseconds: 60_000, .fenced(proposedToken: token))
+        return cluster.answer(to: Command(.verb(acquire), key: [UInt8](name.utf8), ownerID: OwnerID(number: 1)))
+    }
+
+    @Test("A counter's key expires, also that of 0.1.0, and the counter outlives its key")
+    func expiry() throws {
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
-        #expect(acquire(cluster, 100) == .granted)
-        #expect(node.command("GET", "{k}:fencing") == .string("100"))
-        #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
-        node.command("PEXPIRE", "{k}:fencing", "1000000")
-        #expect(run(cluster, .verb(.raise(to: 101))) == .granted)
-        #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
-        node.command("PEXPIRE", "{k}:fencing", "1000000")
-        node.command("DEL", "k")
-        #expect(acquire(cluster, 102) == .granted)
-        #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
+        // Far ahead of the node's clock, so the mark does not reach it.
+        let token: Int64 = 4_000_000_000_000_001
+        node.command("SET", "{k}:fencing", String(token - 1))
+        #expect(acquire(cluster, name: "k", token: 100) == .tooLow(token - 1))
+        #expect(acquire(cluster, name: "k", token: token) == .granted)
+        #expect(node.command("PERSIST", "{k}:fencing") == .integer(1))
+        node.command("DEL", "{k}:fencing")
+        #expect(acquire(cluster, name: "k", token: 100) == .tooLow(token))
+        #expect(acquire(cluster, name: "other", token: WallClock.microseconds) == .granted, "one clock moves one name")
+    }
+
+    @Test("A new name raises the mark, which replaces the counters that are over a minute older")
+    func markReplacesCounters() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        let start: Int64 = 1_700_000_000_000_000
+        for number in 0..<Int64(100) {
+            #expect(acquire(cluster, name: "invoice:\(number)", token: start + number * 10_000_000) == .granted)
+        }
+        #expect(cluster.nodes[0].command("ZCARD", "recent:" + Command.lowWaterMarkKey) == .integer(6))
+        #expect(acquire(cluster, name: "late", token: start + 980_000_000) == .granted, "no order between names")
+        cluster.nodes[0].command("DEL", "{invoice:93}:fencing", "{invoice:94}:fencing")
+        #expect(acquire(cluster, name: "invoice:93", token: 1) == .tooLow(start + 930_000_000))
+        #expect(acquire(cluster, name: "invoice:94", token: 1) == .tooLow(start + 940_000_000))
     }
 
     @Test("The low-water mark is used in place of a missing fencing counter")
