@@ -15,6 +15,18 @@ struct SimulationTests {
         }
     }
 
+    @Test("lets counters expire while clients' clocks are behind, and no token falls")
+    func expiringCounters() {
+        var marks = Marks()
+        for seed in (0..<UInt64(1_000)).filter({ FencingSimulation(seed: $0) == .expiringCounters }).prefix(4) {
+            var simulation = Simulation(FaultSchedule(random: seed, profile: .fencing))
+            let outcome = simulation.run()
+            #expect(!outcome.violations.contains { $0.oracle == .fencingOrder }, "seed \(seed)")
+            marks.formUnion(outcome.marks)
+        }
+        #expect(marks.contains(.counterExpired))
+    }
+
     @Test("strobes the clocks of several nodes as often as that of one")
     func strobe() {
         let events = [[0], [0, 1, 2]].map { nodes in

@@ -26,6 +26,10 @@ extension FaultSchedule {
     mutating func fence(as simulation: FencingSimulation) {
         // As in a workload, these runs add such faults themselves.
         if simulation != .mixed { removeCounterFaults() }
+        // No node loses a counter, so that nothing excuses a falling token. The other profiles also evict counters.
+        for index in faults.indices where faults[index].kind == .evict && faults[index].evictionPolicy.evictsCounters {
+            faults[index].text = Fault.EvictionPolicy.volatileLRU.rawValue
+        }
         switch simulation {
         case .clientClocks: fence()
         case .equalProposals: fence(equalProposals: true)

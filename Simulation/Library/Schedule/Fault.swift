@@ -99,7 +99,7 @@ package struct Fault: Hashable, Sendable {
         case volatileLFU = "volatile-lfu"
         case volatileTTL = "volatile-ttl"
 
-        /// Whether the policy may evict keys without an expiry, which fencing counters and the low-water mark are.
+        /// Whether the policy may evict keys without an expiry, such as the recent counters and the low-water mark.
         package var evictsCounters: Bool {
             switch self {
             case .allKeysRandom, .allKeysLRU, .allKeysLFU: true
