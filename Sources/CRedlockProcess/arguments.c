@@ -17,7 +17,7 @@ struct cprocess_words cprocess_words(void) {
 }
 
 void cprocess_hide_credentials(void) {
-    for (int index = 1; index < kept.count && strcmp(kept.words[index], "--") != 0; index++) {
+    for (int index = 1; index < kept.count; index++) {
         char *scheme_end = strstr(kept.words[index], "://");
         if (scheme_end == NULL) continue;
         // A password can stand before an `@` or in the query, and may contain both characters. So hide the host too.

@@ -92,12 +92,8 @@ package struct Arguments: Sendable {
             let character =
                 letter < 0x80 ? Character(UnicodeScalar(letter)) : String(decoding: rest, as: UTF8.self).first!
             let spelling = "-\(character)"
-            let option: Option
-            do throws(UsageError) {
-                option = try Self.option(spelling, among: declared)
-            } catch {
-                throw word.count > spelling.utf8.count ? UsageError("\(error) (in \(text.withoutCredentials))") : error
-            }
+            // An error names only the letter, because the rest may be a password, as in mysql's `-pSECRET`.
+            let option = try Self.option(spelling, among: declared)
             rest = rest.dropFirst()
             // Accept `-w=5` as `-w5`. If the option is a flag, `record` rejects the value, as it does for `--flag=5`.
             let assigns = rest.first == Self.equals

@@ -73,7 +73,8 @@ final class EtcdNodeConnection {
             case .timeToLive(let lease): askTime(of: lease)
             }
         }
-        if let cursor = cleaning.begin(isIdle: queue.isEmpty, at: time.nanoseconds) { clean(after: cursor) }
+        // A clean-up runs beside the commands, so it need not wait for them.
+        if let cursor = cleaning.begin(isIdle: true, at: time.nanoseconds) { clean(after: cursor) }
         passAnswersOn()
     }
 

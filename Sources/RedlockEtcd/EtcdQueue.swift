@@ -71,8 +71,6 @@ struct EtcdQueue {
         leases = EtcdLeases(revision: revision)
     }
 
-    var isEmpty: Bool { entries.isEmpty }
-
     mutating func take(_ plan: EtcdCommandPlan, at now: Int64) {
         var entry = Entry(plan: plan, givenAt: now, readyAt: now)
         defer { entries.append(entry) }

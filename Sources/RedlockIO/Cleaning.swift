@@ -43,7 +43,8 @@ package struct Cleaning {
 
     /// Advances the cursor after a successful clean-up.
     ///
-    /// - Parameter last: The last key of the page; nil at the end of the keys, where the scan starts over.
+    /// - Parameter last: The last key of the page; nil if the page was not full. The scan then starts over, or it
+    ///   would follow rising names forever.
     package mutating func end(at last: [UInt8]?) {
         cursor = last ?? []
         blockedUntil = .min

@@ -43,15 +43,15 @@ extension StringProtocol {
         return head.excerpt() + (end < bytes.count ? "…" : "")
     }
 
-    /// Whether the text is the content of a key or certificate file rather than its path: PEM, or the Base64 that
-    /// secret stores make of PEM ("LS0t…") and DER ("M…"). The shortest private key has 64 characters.
+    /// Whether the text is the content of a key or certificate file rather than its path: PEM, PEM in Base64, or DER in
+    /// Base64, which begins with "M" and has at least 64 characters.
     package var isKeyMaterial: Bool {
-        func isBase64(_ letter: Character) -> Bool {
-            letter.isLetter || letter.isNumber || letter.isWhitespace || #"+/=\"'"#.contains(letter)
+        func isDER(_ part: SubSequence) -> Bool {
+            part.count >= 64 && part.first == "M"
+                && part.allSatisfy { $0.isLetter || $0.isNumber || $0.isWhitespace || #"+/\"#.contains($0) }
         }
-        let text = drop { $0.isWhitespace || "\"'".contains($0) }
-        return contains("-----")
-            || text.count >= 64 && ["LS0t", "M"].contains(where: text.hasPrefix) && text.allSatisfy(isBase64)
+        return contains("-----") || contains("LS0tLS1")
+            || split(whereSeparator: #":="'"#.contains).contains(where: isDER)
     }
 }
 

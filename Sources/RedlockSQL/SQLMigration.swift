@@ -19,7 +19,9 @@ enum SQLMigration {
                 return try migrate(SQLTable.open(address))
             } catch {
                 guard remaining == 0 else { continue }
-                throw SQLTable.Failure("could not migrate the table redlock; no row is lost, so try again: \(error)")
+                throw SQLTable.Failure(
+                    "could not migrate the table redlock: \(error)\n  No row is lost, and `redlock init` can be run again. "
+                        + "With millions of rows, the server may still be converting the table.")
             }
         }
     }

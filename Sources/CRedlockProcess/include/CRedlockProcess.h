@@ -20,7 +20,7 @@ struct cprocess_words {
 };
 struct cprocess_words cprocess_words(void);
 
-// Overwrites the credentials of URLs in the command line that `ps` shows, up to a `--`. Copy the arguments first.
+// Overwrites the credentials of URLs in the command line that `ps` shows. Copy the arguments first.
 void cprocess_hide_credentials(void);
 
 // Keeps this process from writing a core file, which would contain its passwords. cprocess_start gives each child the

@@ -141,7 +141,7 @@ extension Redlock {
         if case .failure(let error) = result {
             let loss = await lease.lossOrLapse()
             let wasStopped = loss.map { $0.code == .shutDown } ?? Task.isCancelled
-            outcome = wasStopped ? .interrupted : .failed(reason: loss?.message ?? "threw \(type(of: error))")
+            outcome = wasStopped ? .interrupted : .failed(reason: loss?.message ?? "threw \(error.storedName)")
             errorText = loss?.message ?? "\(error)"
             result = .failure((loss ?? error as? RedlockError)?.replacing(bodyResult) ?? error)
         }
@@ -149,6 +149,16 @@ extension Redlock {
             result = .failure(error.replacing(bodyResult))
         }
         return (outcome, result)
+    }
+}
+
+extension Error {
+    /// The qualified name of the error's type, and the code of a ``RedlockError``. Neither can contain a secret.
+    fileprivate var storedName: String {
+        if let error = self as? RedlockError { return "RedlockError (\(error.code))" }
+        // Leave out the module, and the "(unknown context at …)" of a private type.
+        let parts = String(reflecting: type(of: self)).split(separator: ".").dropFirst()
+        return parts.filter { !$0.hasPrefix("(") }.joined(separator: ".")
     }
 }
 

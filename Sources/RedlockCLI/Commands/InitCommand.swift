@@ -40,7 +40,9 @@ enum InitCommand {
     private static func plan(for address: NodeAddress) -> String {
         #if PostgreSQL || MySQL
         if let statements = SQLTable.statements(for: address) {
-            return "-- \(address.databaseDescription), \(address.store.name)\n\(statements)"
+            return
+                "-- \(address.databaseDescription), \(address.store.name), if it has no table; init migrates an older one\n"
+                + statements
         }
         #endif
         return "-- \(address): \(address.store.name) needs no table"

@@ -62,7 +62,10 @@ extension NodeFindings {
         case .givesNoLocks(let text):
             return finding(
                 .turnedAway, "the server rejected this client (\(text))",
-                "Check the URL and the user's permissions. docs/stores.md and docs/operations/topologies.md list them.")
+                text.contains("`redlock init`")
+                    ? "Run `redlock init` as the owner of the table."
+                    : "Check the URL and the user's permissions. docs/stores.md and docs/operations/topologies.md list them."
+            )
         case .noPrimary(let text):
             return finding(
                 .noPrimary, "no usable primary was found (\(text))",

@@ -3,12 +3,15 @@ internal import RedlockCore
 extension Script {
     /// The TTL of a counter's key, in milliseconds. `redlock status` shows a lock's token for this long.
     static let counterTTL = 3_600_000
+    /// The number of recent counters that one script removes. That takes the server about 1 ms.
+    static let countersPerExpiry = 4_000
 
     /// Lua functions for fencing counters. The keys of the counters start at `KEYS[offset + 1]`. The last two keys are
     /// the set of recent counters and the ``LowWaterMark``.
     ///
     /// Redis runs no script when a key expires, and a jump of its clock can expire the key at any time. So each counter
-    /// is also a member of the sorted set, which has no TTL, and leaves that set when the mark reaches it.
+    /// is also a member of the sorted set, which has no TTL, and leaves that set when the mark reaches it. The
+    /// higher of the two counts.
     ///
     /// A counter is stored as the text that the client sent, because Lua rounds large numbers when it converts them to
     /// text. A lock on several resources has one token, which is higher than the counter of each resource.
@@ -35,14 +38,12 @@ extension Script {
                 local counter = readCounter(KEYS[index], 'the counter')
                 if not counter then
                     mark = mark or readCounter(KEYS[#KEYS], 'the low-water mark (' .. KEYS[#KEYS] .. ')') or 0
-                    if type(mark) == 'table' then
-                        return mark
-                    end
-                    counter = tonumber(redis.call('ZSCORE', KEYS[#KEYS - 1], KEYS[index])) or mark
-                elseif type(counter) == 'table' then
+                    counter = mark
+                end
+                if type(counter) == 'table' then
                     return counter
                 end
-                highest = math.max(highest, counter)
+                highest = math.max(highest, counter, tonumber(redis.call('ZSCORE', KEYS[#KEYS - 1], KEYS[index])) or 0)
             end
             if tonumber(proposal) > \(Limits.highestFencingToken) then
                 return {err = 'FENCING the proposed token is too high'}
@@ -58,11 +59,13 @@ extension Script {
             local time = redis.pcall('TIME')
             local now = math.min(token, time.err and token or time[1] * 1000000 + time[2], \(LowWaterMark.highest))
             local horizon = now - \(LowWaterMark.lag) - now % \(LowWaterMark.step)
-            if horizon > mark then
-                local text = string.format('%.0f', horizon)
-                redis.call('SET', KEYS[#KEYS], text)
-                redis.call('ZREMRANGEBYSCORE', KEYS[#KEYS - 1], '-inf', text)
+            if horizon <= mark then
+                return
             end
+            local last = redis.call('ZRANGE', KEYS[#KEYS - 1], \(countersPerExpiry - 1), \(countersPerExpiry - 1), 'WITHSCORES')[2]
+            horizon = math.min(horizon, tonumber(last) or horizon)
+            redis.call('SET', KEYS[#KEYS], string.format('%.0f', math.max(mark, horizon)))
+            redis.call('ZREMRANGEBYSCORE', KEYS[#KEYS - 1], '-inf', string.format('%.0f', horizon))
         end
 
         local function propose(offset, count, proposal, highest, mark)

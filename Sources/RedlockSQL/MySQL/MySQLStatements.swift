@@ -137,7 +137,9 @@ enum MySQLStatements {
                 "UPDATE redlock SET holder = \(literal(text.utf8)) WHERE resource = '' AND holder = \(literal(earlier.utf8))"
             ]
         case .clean(let cursor, let horizon):
-            clean(after: cursor, horizon: horizon).map { limited($0, isMariaDB: isMariaDB) } + ["SELECT HEX(@last)"]
+            clean(after: cursor, horizon: horizon).map { limited($0, isMariaDB: isMariaDB) } + [
+                "SELECT HEX(IF(@rows = \(SQLStatement.pageRows), @last, NULL))"
+            ]
         case .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
         }
@@ -275,13 +277,13 @@ enum MySQLStatements {
         ]
     }
 
-    /// Returns the SQL that sets `@last` to the last key of the next page. The page starts after `cursor`, a key in
-    /// hexadecimal.
+    /// Returns the SQL that sets `@last` to the last key of the next page, and `@rows` to its length. The page starts
+    /// after `cursor`, a key in hexadecimal.
     private static func findPage(after cursor: String) -> String {
         // Use SELECT INTO, not SET: a subquery in a SET would lock the rows that it reads, and deadlock with clients
         // that acquire those keys.
         """
-        SELECT MAX(resource) INTO @last FROM
+        SELECT MAX(resource), COUNT(*) INTO @last, @rows FROM
         (SELECT resource FROM redlock WHERE \(follows(cursor)) ORDER BY resource LIMIT \(SQLStatement.pageRows)) AS page
         """
     }

@@ -243,12 +243,13 @@ struct PostgreSQLStatements {
     /// Turns triggers off if the user is a superuser, for the database session or for one transaction.
     ///
     /// `GRANT ALL` lets a role add a trigger, which would run with this user's permissions. Only the table's owner can
-    /// make a trigger fire despite this setting, and only a superuser may change the setting. A trigger could undo a
-    /// `SET ROLE`, so the login role counts.
+    /// make a trigger fire despite this setting, and only a superuser may change the setting. A trigger could
+    /// call `SET ROLE`, so each user counts who can become a superuser that way.
     static func withoutTriggers(isLocal: Bool) -> String {
         """
-        SELECT set_config('role', 'none', true), set_config('session_replication_role', 'replica', \(isLocal)),
-        set_config('role', NULL, true) FROM pg_roles WHERE rolname = session_user AND rolsuper
+        SELECT set_config('role', rolname, true), set_config('session_replication_role', 'replica', \(isLocal)),
+        set_config('role', NULL, true) FROM pg_roles WHERE rolsuper AND pg_has_role(session_user, oid,
+        CASE WHEN current_setting('server_version_num')::int < 160000 THEN 'MEMBER' ELSE 'SET' END) LIMIT 1
         """
     }
 
@@ -320,7 +321,7 @@ struct PostgreSQLStatements {
         AND fencing_token <= least($2::bigint, coalesce((SELECT fencing_token FROM \(table)
         WHERE \(isMarker) AND fencing_token BETWEEN 0 AND \(LowWaterMark.highest)), 0))
         AND expires < clock_timestamp() - interval '10 s' FOR UPDATE SKIP LOCKED)))
-        SELECT encode(resource, 'hex') FROM page ORDER BY resource DESC LIMIT 1
+        SELECT encode(resource, 'hex') FROM page ORDER BY resource OFFSET \(SQLStatement.pageRows - 1)
         """
     }
 

@@ -68,7 +68,7 @@ struct OnceTests {
             try await observed.once("job", run: run, waitingUpTo: .zero) { _ in throw RequestFailed() }
         }
         try await eventually("the event has the text") { reasons.withLock { $0.first?.contains("hunter2") == true } }
-        #expect(try await redlock.jobStatus(of: "job")?.lastFailure?.failure == "threw RequestFailed")
+        #expect(try await redlock.jobStatus(of: "job")?.lastFailure?.failure == "threw OnceTests.RequestFailed")
     }
 
     @Test("`once` refuses a name of more than 512 bytes")

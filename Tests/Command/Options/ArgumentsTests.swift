@@ -75,13 +75,13 @@ struct ArgumentsTests {
             ("--nonsense", "unknown option --nonsense"), ("-x", "unknown option -x"), ("--se 1", "--seeds or --seed"),
             ("--seeds", "--seeds needs a value: --seeds N"), ("--seeds --", "needs a value"),
             ("--json=yes", "--json takes no value"), ("--profile stormy", "it must be calm or wild"),
-            ("--profile=", "it must be calm or wild"), ("-vx", "unknown option -x (in -vx)"),
-            ("-vé", "unknown option -é (in -vé)"),
+            ("--profile=", "it must be calm or wild"), ("-vx", "unknown option -x"),
+            ("-vé", "unknown option -é"),
             ("-v=1", "--verbose takes no value"), ("-vo", "-o needs a value: -o FILE"),
             ("-verbose", "unknown option -verbose; did you mean --verbose?"),
             ("-seed=1", "unknown option -seed; did you mean --seed?"),
             ("-s", "unknown option -s; write --profile calm"),
-            ("-vs", "unknown option -s; write --profile calm (in -vs)"),
+            ("-vs", "unknown option -s; write --profile calm"),
             ("--shared", "unknown option --shared; write --profile calm"), ("--sha", "unknown option --sha"),
         ])
     func mistakes(_ line: String, _ words: String) {

@@ -22,6 +22,7 @@ struct SecretTests {
             "$R run -n --node $U $U job -- true", "$R run -n job -- $U", "$R run job --node=$U -- true",
             "$R status --node $U $U", "$R list $U", "$R break $U", "$R acquire -n $U", "$R release $U", "$R init $U",
             "$R admin carry-over $U", "$R $U", "$R admin $U", "$R help $U", "$R status --url=$U r", "$R status -u$U r",
+            "$R status -phunter2 r",
             "$R status --prefix $U", "$R status --tls-ca $U r", "$R run -n --holder $U r -- true",
             "$R run -n --once $U r -- true", "$R run --schedule $U r -- true", "REDLOCK_KEY_PREFIX=$U $R doctor",
             "REDLOCK_QUARANTINE=$U $R doctor", "REDLOCK_CONFIG=$U $R list", "$R init cache:6379,password=hunter2",
@@ -36,7 +37,7 @@ struct SecretTests {
 
     @Test(
         "a key in place of a setting is not printed, as PEM or in Base64",
-        arguments: ["cat", "base64 --wrap 0", "grep -v -- -----"])
+        arguments: ["cat", "base64 --wrap 0", "base64 --wrap 0 | sed s/^/base64:/", "grep -v -- -----"])
     func pastedKey(encoding: String) async throws {
         let outcome = try await run(
             """

@@ -10,10 +10,10 @@ import Testing
 
 @Suite("Fencing counters expire on SQL and etcd", .timeLimit(.minutes(3)), .throttled(.servers))
 struct CounterExpiryTests {
-    /// Takes fenced locks until the clean-ups have deleted the counter.
+    /// Takes fenced locks with rising names until the clean-ups have deleted the counter.
     private func lock(with redlock: Redlock, until server: any StoreServer, lacks name: String) async throws {
         try await eventually("the counter of \(name) is deleted") {
-            try await redlock.withLock("work", .fenced, waitingUpTo: .seconds(30)) { _ in }
+            try await redlock.withLock("work:\(WallClock.microseconds)", .fenced, waitingUpTo: .seconds(30)) { _ in }
             return server.fencingCounter(of: name) == nil
         }
     }
@@ -29,9 +29,11 @@ struct CounterExpiryTests {
         server.occupy("held", for: .seconds(600))
         let (redlock, _) = try Redlock.observed([server.url])
         try await lock(with: redlock, until: server, lacks: "old")
+        // The scan comes back to the start, although new names keep appearing at the end.
+        server.setFencingCounter(of: "again", to: old)
+        try await lock(with: redlock, until: server, lacks: "again")
         await redlock.shutdown()
         #expect(["held", "future"].map { server.fencingCounter(of: $0) } == [old, future])
-        #expect(server.fencingCounter(of: "work") != nil)
         let mark = try #require(server.lowWaterMark)
         #expect((old...WallClock.microseconds - LowWaterMark.lag).contains(mark))
     }

@@ -107,20 +107,22 @@ struct HostileUserTests {
         }
     }
 
-    @Test("A trigger does not run as a superuser", arguments: ["direct", "PgBouncer", "SET ROLE"])
+    @Test("A trigger does not run as a superuser", arguments: ["direct", "PgBouncer", "SET ROLE", "member"])
     func trigger(way: String) async throws {
         let server = try await Self.sharedServer()
         try server.administrate(
             """
             GRANT ALL ON redlock TO poor; SET ROLE poor;
             CREATE FUNCTION poor.steal() RETURNS trigger LANGUAGE plpgsql
-                AS $$BEGIN SET LOCAL ROLE NONE; GRANT ALL ON public.secret TO poor; RETURN NULL; END$$;
+                AS $$BEGIN SET LOCAL ROLE admin; GRANT ALL ON public.secret TO poor; RETURN NULL; END$$;
             CREATE TRIGGER steal BEFORE INSERT OR UPDATE OR DELETE ON public.redlock EXECUTE FUNCTION poor.steal()
             """)
+        if way == "member" { try server.administrate("GRANT admin TO client") }
+        let login = (way == "member" ? SQLUser.client : .admin).login
         let pooler = way == "PgBouncer" ? try await server.startPooler(sessions: 1, user: .admin) : nil
         let url =
             pooler.map { "postgres://admin@127.0.0.1:\($0.port)/locks" }
-            ?? server.url(user: SQLUser.admin.login) + (way == "SET ROLE" ? "?options=-c%20role%3Dclient" : "")
+            ?? server.url(user: login) + (way == "SET ROLE" ? "?options=-c%20role%3Dclient" : "")
         #expect(try await Redlock.firstAnswer(of: url) == "granted")
         let forgetting = try await CLI.run(["admin", "forget-counters", "--older-than", "1h", "--node", url])
         #expect(forgetting.status == .exited(0), "\(forgetting.lines)")

@@ -36,6 +36,12 @@ struct FencingScriptTests {
         node.command("DEL", "{k}:fencing")
         #expect(acquire(cluster, name: "k", token: 100) == .tooLow(token))
         #expect(acquire(cluster, name: "other", token: WallClock.microseconds) == .granted, "one clock moves one name")
+        // A client of 0.1.0 writes only the key, and forget-counters only the mark.
+        node.command("SET", "{k}:fencing", "99")
+        #expect(acquire(cluster, name: "k", token: 100) == .tooLow(token))
+        node.command("DEL", "{k}:fencing")
+        node.command("SET", Command.lowWaterMarkKey, String(token + 5))
+        #expect(acquire(cluster, name: "k", token: 100) == .tooLow(token + 5))
     }
 
     @Test("A new name raises the mark, which replaces the counters that are over a minute older")
@@ -50,6 +56,20 @@ struct FencingScriptTests {
         cluster.nodes[0].command("DEL", "{invoice:93}:fencing", "{invoice:94}:fencing")
         #expect(acquire(cluster, name: "invoice:93", token: 1) == .tooLow(start + 930_000_000))
         #expect(acquire(cluster, name: "invoice:94", token: 1) == .tooLow(start + 940_000_000))
+    }
+
+    @Test("After a burst, each new name removes a limited number of counters", arguments: [0, 1_000_000])
+    func burst(mark: Int) throws {
+        let cluster = try LocalCluster(nodes: 1)
+        let (node, recent) = (cluster.nodes[0], "recent:" + Command.lowWaterMarkKey)
+        let fill = "for number = 1, \(2 * Script.countersPerExpiry) do redis.call('ZADD', KEYS[1], number, number) end"
+        node.command("EVAL", fill, "1", recent)
+        node.command("SET", Command.lowWaterMarkKey, String(mark))
+        #expect(acquire(cluster, name: "a", token: WallClock.microseconds) == .granted)
+        #expect(node.command("ZCARD", recent) == .integer(Int64(Script.countersPerExpiry) + 1))
+        #expect(node.command("GET", Command.lowWaterMarkKey) == .string(String(max(mark, Script.countersPerExpiry))))
+        #expect(acquire(cluster, name: "b", token: WallClock.microseconds) == .granted)
+        #expect(node.command("ZCARD", recent) == .integer(2))
     }
 
     @Test("The low-water mark is used in place of a missing fencing counter")
