@@ -52,7 +52,7 @@ struct SQLCommandTests {
         try server.administrate("BEGIN; UPDATE redlock SET owner = 'redlock table version 0'; COMMIT")
         let other = try await Self.redlock("init", "--node", admin)
         #expect(other.status == .exited(69))
-        #expect(other.text.contains("incompatible format"), "\(other.text)")
+        #expect(other.text.contains("unknown format"), "\(other.text)")
     }
 
     @Test("redlock doctor reports a node's durability, its permissions and its settings", arguments: SQLStore.allCases)

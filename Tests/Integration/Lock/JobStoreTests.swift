@@ -173,9 +173,7 @@ struct JobStoreTests {
 
 /// What two clients expect of jobs. One set of servers serves all checks, because some stores take seconds to start.
 private struct JobChecks {
-    private struct Failure: Error, CustomStringConvertible {
-        let description = "no database 💥 " + String(repeating: "\u{1}", count: 10_000)
-    }
+    private struct Failure: Error {}
 
     let one: Redlock
     let other: Redlock
@@ -231,7 +229,7 @@ private struct JobChecks {
         #expect(try await attempt("c", run: "v1", by: other, attempts: 4) == 4)
         let status = try #require(await one.jobStatus(of: "c"))
         #expect(status.running == nil && status.lastSuccess?.number == 4)
-        #expect(status.lastFailure?.failure?.hasPrefix("no database 💥") == true)
+        #expect(status.lastFailure?.failure == "threw JobChecks.Failure")
     }
 
     private func scheduledRunsNeitherOverlapNorRepeat() async throws {

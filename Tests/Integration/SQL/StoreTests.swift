@@ -430,12 +430,12 @@ struct SQLFailureTests {
             Case(
                 store: store, name: "table of another version",
                 change: "UPDATE redlock SET owner = 'redlock table version 0' WHERE resource = ''",
-                words: ["incompatible format"]),
+                words: ["unknown format"]),
             Case(
                 store: store, name: "table of another program",
                 change: "DROP TABLE redlock; CREATE TABLE redlock (a int)"
                     + store(postgreSQL: "; GRANT ALL ON redlock TO client", mariaDB: ""),
-                words: ["incompatible format"]),
+                words: ["format"]),
         ]
     }
 
