@@ -90,7 +90,7 @@ public struct LockStatus: Hashable, Sendable {
         package var owner: Owner? { owners.first }
         /// The key's remaining TTL; nil if there is no key, or if the key has no expiry.
         public let remaining: Duration?
-        /// The highest fencing token that the node accepted; nil if there is none.
+        /// The highest fencing token that the node accepted; nil if there is none, or its counter has expired.
         public let fencingToken: Int64?
         /// The etcd revision at which the key was last changed, as `etcdctl` prints it (`mod_revision`); nil for other
         /// stores.
@@ -134,7 +134,8 @@ public struct LockStatus: Hashable, Sendable {
     /// The state on each node, in the order of the node list.
     public let nodes: [Node]
 
-    /// The highest fencing token that a node accepted; nil if there is none.
+    /// The highest fencing token that a node accepted; nil if there is none, or its counter has expired. Redis shows
+    /// a counter for an hour after the grant. SQL and etcd keep it at least while the lock is held.
     public var fencingToken: Int64? { nodes.compactMap(\.fencingToken).max() }
     /// The number of nodes from which the key was read successfully.
     package var answers: Int { nodes.count { $0.failure == nil } }

@@ -362,7 +362,8 @@ extension StoredKeys {
 
 // MARK: - Fencing tokens
 
-// These functions mirror the library's Lua scripts for Redis. See `LowWaterMark` for how counters expire.
+// Counters expire as early as `LowWaterMark` allows. Real nodes keep them longer: SQL and etcd until a clean-up finds
+// them, and Redis until the TTL of their key ends.
 
 extension StoredKeys {
     /// Returns the value that a proposed token must exceed: the fencing counter, or the low-water mark if the resource

@@ -21,7 +21,7 @@ enum SQLMigration {
                 guard remaining == 0 else { continue }
                 throw SQLTable.Failure(
                     "could not migrate the table redlock: \(error)\n  No row is lost, and `redlock init` can be run again. "
-                        + "With millions of rows, the server may still be converting the table.")
+                        + "After a timeout, the server may still be converting a large table.")
             }
         }
     }

@@ -9,6 +9,7 @@ struct TableVersion: Comparable, CustomStringConvertible {
     static let current = TableVersion(3)
     private static let prefix = "redlock table version "
 
+    /// `redlock init` migrates the table if a handshake fails with a reason that ends in this text.
     static let tooOld =
         "the table redlock has an older format; stop the older clients, and run `redlock init` to migrate it"
     private static let unknown =

@@ -10,8 +10,8 @@ extension Script {
     /// the set of recent counters and the ``LowWaterMark``.
     ///
     /// Redis runs no script when a key expires, and a jump of its clock can expire the key at any time. So each counter
-    /// is also a member of the sorted set, which has no TTL, and leaves that set when the mark reaches it. The
-    /// higher of the two counts.
+    /// is also a member of the sorted set, which has no TTL, and leaves that set when the mark reaches it. A
+    /// token must exceed both that member and the key, or the mark if the key is missing.
     ///
     /// A counter is stored as the text that the client sent, because Lua rounds large numbers when it converts them to
     /// text. A lock on several resources has one token, which is higher than the counter of each resource.
@@ -73,10 +73,15 @@ extension Script {
                 return {'low', highest}
             end
             for index = offset + 1, offset + count do
-                redis.call('ZADD', KEYS[#KEYS - 1], proposal, KEYS[index])
-                redis.call('SET', KEYS[index], proposal, 'PX', '\(counterTTL)')
+                if tonumber(proposal) > \(LowWaterMark.highest) then
+                    -- The mark never gets this far, and an operator may have to find and correct the key.
+                    redis.call('SET', KEYS[index], proposal)
+                else
+                    redis.call('ZADD', KEYS[#KEYS - 1], proposal, KEYS[index])
+                    redis.call('SET', KEYS[index], proposal, 'PX', '\(counterTTL)')
+                end
             end
-            -- Only a new name makes the set grow.
+            -- Names with a key add at most one member each, so it is enough to clean up for the others.
             if mark then
                 expireCounters(mark, tonumber(proposal))
             end

@@ -255,6 +255,9 @@ enum MySQLStatements {
 
     /// Returns the SQL of a clean-up. An expired row is kept for 10 s, because a waiting client often acquires the same
     /// key and reuses the row. The low-water mark stays as it is while another client has locked its row.
+    ///
+    /// `@mark` is the stored mark, or 0 if it is implausible. `@raises` is 1 if this transaction raises the mark to
+    /// `@horizon`. A counter is deleted only if the mark, as it is at the commit, has reached it.
     private static func clean(after cursor: String, horizon: Int64) -> [String] {
         let ofServer =
             "(\(microseconds("UTC_TIMESTAMP(6)")) - \(LowWaterMark.lag)) DIV \(LowWaterMark.step) * \(LowWaterMark.step)"

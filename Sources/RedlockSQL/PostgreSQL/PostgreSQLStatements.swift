@@ -243,7 +243,7 @@ struct PostgreSQLStatements {
     /// Turns triggers off if the user is a superuser, for the database session or for one transaction.
     ///
     /// `GRANT ALL` lets a role add a trigger, which would run with this user's permissions. Only the table's owner can
-    /// make a trigger fire despite this setting, and only a superuser may change the setting. A trigger could
+    /// make a trigger fire despite this setting, and other users need a grant to change it. A trigger could
     /// call `SET ROLE`, so each user counts who can become a superuser that way.
     static func withoutTriggers(isLocal: Bool) -> String {
         """

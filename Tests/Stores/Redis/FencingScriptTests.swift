@@ -44,6 +44,15 @@ struct FencingScriptTests {
         #expect(acquire(cluster, name: "k", token: 100) == .tooLow(token + 5))
     }
 
+    @Test("A counter beyond all clocks has no TTL and no copy, so an operator can correct it")
+    func hugeCounter() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        #expect(acquire(cluster, name: "k", token: Limits.highestFencingToken - 1) == .granted)
+        #expect(cluster.nodes[0].command("PTTL", "{k}:fencing") == .integer(-1))
+        cluster.nodes[0].command("SET", "{k}:fencing", "99")
+        #expect(acquire(cluster, name: "k", token: 100) == .granted)
+    }
+
     @Test("A new name raises the mark, which replaces the counters that are over a minute older")
     func markReplacesCounters() throws {
         let cluster = try LocalCluster(nodes: 1)
