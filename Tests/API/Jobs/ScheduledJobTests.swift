@@ -60,7 +60,7 @@ struct ScheduledJobTests {
         }
         #expect(await after(seconds: 360) == ["Failed 31", "Failed 31", "Failed 31", "Succeeded 36"])
         #expect(delays.withLock { $0 } == [0, 5, 15, 0].map(Duration.seconds))
-        #expect(try await instances[0].redlock.jobStatus(of: "job")?.lastFailure?.failure == "Broken()")
+        #expect(try await instances[0].redlock.jobStatus(of: "job")?.lastFailure?.failure?.hasSuffix(".Broken") == true)
     }
 
     @Test("a job is cancelled at its time limit, and the client's other leases stay valid")

@@ -73,7 +73,7 @@ struct ClockShimTests {
         }
     }
 
-    @Test("a jump by six weeks does not delete a fencing counter")
+    @Test("a jump by six weeks expires a fencing counter's key, but not the counter")
     func fencingCounter() async throws {
         let server = try Server()
         try #require(server.node.server as? LocalNode).declareEmpty()
@@ -87,7 +87,9 @@ struct ClockShimTests {
         server.node.server.command("SET", "other", "value", "PX", "3600000")
         server.node.jump(by: 42 * 86_400 * Self.second)
         #expect(server.node.server.command("EXISTS", "other") == .integer(0))
-        #expect(server.node.server.command("GET", "{r}:fencing") == .string(String(token)))
+        #expect(server.node.server.command("EXISTS", "{r}:fencing") == .integer(0))
+        let copy = server.node.server.command("ZSCORE", "recent:redlock:fencing-low-water-mark", "{r}:fencing")
+        #expect(copy == .string(String(token)))
     }
 
     @Test("a rate makes the server's clock gain, and a change of rate continues from the current offset")
