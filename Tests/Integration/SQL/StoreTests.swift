@@ -157,20 +157,20 @@ struct SQLNodeTests {
     private static let ttl = Duration.seconds(60)
 
     /// Slow: clients delete old rows in portions, by the clock.
-    @Test("Rows of expired locks are deleted, and those with a fencing counter are kept", arguments: SQLStore.allCases)
+    @Test("Rows of expired locks are deleted, and those with a recent counter are kept", arguments: SQLStore.allCases)
     func cleaning(on store: SQLStore) async throws {
         let server = try await store.start()
         try server.administrate(
             store(
                 postgreSQL: """
                     INSERT INTO redlock (resource, owner, expires, fencing_token)
-                    SELECT ('old ' || n)::bytea, 'x', clock_timestamp() - interval '1 min', (n = 7)::int
+                    SELECT ('old ' || n)::bytea, 'x', clock_timestamp() - interval '1 min', (n = 7)::int * 4e15
                     FROM generate_series(1, 700) n
                     """,
                 mariaDB: """
                     INSERT INTO redlock (resource, owner, expires, fencing_token)
                     WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 700)
-                    SELECT CONCAT('old ', n), 'x', UTC_TIMESTAMP(6) - INTERVAL 1 MINUTE, n = 7 FROM numbers
+                    SELECT CONCAT('old ', n), 'x', UTC_TIMESTAMP(6) - INTERVAL 1 MINUTE, (n = 7) * 4e15 FROM numbers
                     """))
         let redlock = try Redlock.forTest([server.url])
         try await eventually("the rows are gone") {

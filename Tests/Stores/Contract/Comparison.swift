@@ -184,7 +184,7 @@ extension Comparison {
         try beginStory()
         let takes = zip(story.names, [Int64(600_000), 5_000]).map { name, ttl in
             var command = Command(
-                .verb(.acquire(milliseconds: ttl, .fenced(proposedToken: 5))), key: name,
+                .verb(.acquire(milliseconds: ttl, .fenced(proposedToken: Story.firstToken + 5))), key: name,
                 ownerID: OwnerID(number: random.next()))
             command.scriptMode = .source
             return command

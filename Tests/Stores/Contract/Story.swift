@@ -14,6 +14,9 @@ struct Story {
     private var setters: [OwnerID: Set<Int>] = [:]
 
     /// - Parameter server: A model with the scripts and the memory that the server has now.
+    /// Ahead of all clocks, because each store raises its low-water mark at other moments.
+    static let firstToken: Int64 = 4_000_000_000_000_000
+
     init(number: Int, names count: Int = 3, _ store: Capabilities, server: StoredKeys) {
         names = (0..<count).map { [UInt8]("\(number):\($0)".utf8) }
         self.store = store
@@ -126,7 +129,7 @@ extension Story {
             .several,
         ]
         let mode = random.choose(others + Array(repeating: .exclusive, count: store.hasAllModes ? 5 : 60))
-        let ways: [Verb.Acquisition] = [.contended, .fenced(proposedToken: number), .plain]
+        let ways: [Verb.Acquisition] = [.contended, .fenced(proposedToken: Self.firstToken + number), .plain]
         let take = random.choose(ways.prefix(mode == .exclusive ? 3 : mode == .several ? 2 : 1))
         let key =
             mode == .several
@@ -146,7 +149,9 @@ extension Story {
         let take = random.choose(holders + holders + takes.suffix(3))
         var verbs: [Verb] = [.extend(milliseconds: ttl), .extend(milliseconds: ttl), .repair(milliseconds: ttl)]
         verbs += Array(repeating: .release(), count: 4)
-        if take.mode == .exclusive || take.mode == .several { verbs += [.raise(to: number), .raise(to: number)] }
+        if take.mode == .exclusive || take.mode == .several {
+            verbs += Array(repeating: .raise(to: Self.firstToken + number), count: 2)
+        }
         if take.mode == .exclusive { verbs.append(.release(keeping: .lock(milliseconds: ttl))) }
         return Command(.verb(random.choose(verbs)), key: take.key, ownerID: take.ownerID, mode: take.mode)
     }
