@@ -69,7 +69,7 @@ let library: [Target] = [
 let command: [Target] = [
     // What happens between fork and exec.
     .target(name: "CRedlockProcess"),
-    // Child processes and folders.
+    // Child processes.
     .target(name: "RedlockHost", dependencies: ["CRedlockProcess", "RedlockPlatform"]),
     // Arguments, help, completion and the console.
     .target(
@@ -78,6 +78,7 @@ let command: [Target] = [
         name: "RedlockCLI",
         dependencies: base + [
             "CRedlockProcess", "Redlock", "RedlockAdmin", "RedlockCommandSupport", "RedlockHost", "RedlockJobs",
+            "RedlockJSON",
             "RedlockRedis", sql, etcd,
         ]),
     .executableTarget(name: "RedlockMain", dependencies: ["RedlockCLI"]),

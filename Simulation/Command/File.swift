@@ -1,8 +1,7 @@
 import RedlockCommandSupport
-import RedlockHost
 import RedlockPlatform
 
-/// Reads and writes whole files, and lists folders.
+/// The simulator's inputs and outputs, which may be pipes or standard streams.
 enum File {
     struct Failure: Error, CustomStringConvertible {
         var description: String
@@ -11,36 +10,28 @@ enum File {
     /// The largest file that is read, in bytes.
     static let limit = 16 << 20
 
-    static func read(_ path: String) throws(Failure) -> [UInt8] {
-        let descriptor = unsafe open(path, O_RDONLY)
-        guard descriptor >= 0 else { throw failure("cannot read", path: path) }
-        defer { close(descriptor) }
-        var content: [UInt8] = []
-        var buffer = [UInt8](repeating: 0, count: 65_536)
-        while true {
-            let count = unsafe RedlockPlatform.read(descriptor, &buffer, buffer.count)
-            guard count >= 0 else { throw failure("cannot read", path: path) }
-            guard count > 0 else { return content }
-            content += buffer[..<count]
-            guard content.count <= limit else { throw Failure(description: "\(path) is larger than \(limit) bytes") }
+    /// Reads a file or a pipe.
+    static func text(_ path: String) throws(Failure) -> String {
+        guard let file = unsafe fopen(path, "re") else { throw failure("cannot read", path: path) }
+        defer { unsafe fclose(file) }
+        let bytes = unsafe [UInt8](unsafeUninitializedCapacity: limit + 1) {
+            unsafe $1 = fread($0.baseAddress!, 1, limit + 1, file)
+        }
+        guard unsafe ferror(file) == 0 else { throw failure("cannot read", path: path) }
+        guard bytes.count <= limit else { throw Failure(description: "\(path) is larger than \(limit) bytes") }
+        do { return String(decoding: try bytes.savedText(), as: UTF8.self) } catch {
+            throw Failure(description: "\(path) \(error)")
         }
     }
-
-    static func text(_ path: String) throws(Failure) -> String { String(decoding: try read(path), as: UTF8.self) }
 
     /// Writes in place, as a shell's `>` does, so that links, pipes and devices stay what they are.
     static func write(_ text: String, to path: String) throws(Failure) {
         let descriptor = unsafe standardStream(at: path).map(dup) ?? open(path, O_WRONLY | O_CREAT | O_TRUNC, 0o644)
-        guard descriptor >= 0 else { throw failure("cannot write", path: path) }
-        defer { close(descriptor) }
-        var bytes = Array(text.utf8)[...]
-        while !bytes.isEmpty {
-            let count = unsafe bytes.withUnsafeBytes {
-                unsafe RedlockPlatform.write(descriptor, $0.baseAddress, $0.count)
-            }
-            guard count > 0 else { throw failure("cannot write", path: path) }
-            bytes = bytes.dropFirst(count)
+        guard descriptor >= 0, let file = unsafe fdopen(descriptor, "w") else {
+            throw failure("cannot write", path: path)
         }
+        let isWritten = unsafe fwrite(text, 1, text.utf8.count, file) == text.utf8.count
+        guard unsafe fclose(file) == 0, isWritten else { throw failure("cannot write", path: path) }
     }
 
     /// Standard output or error, if the path leads there. Opening it again would truncate a log to which it is
@@ -63,7 +54,7 @@ enum File {
 
     /// Deletes the files of a folder that have such a name.
     static func remove(in folder: String, where matches: (String) -> Bool) {
-        for name in Folder.names(in: folder) ?? [] where matches(name) { unsafe unlink("\(folder)/\(name)") }
+        for name in Files.names(in: folder) ?? [] where matches(name) { unsafe unlink("\(folder)/\(name)") }
     }
 
     private static func failure(_ what: String, path: String) -> Failure {

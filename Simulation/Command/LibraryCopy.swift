@@ -33,9 +33,7 @@ struct LibraryCopy {
             }
             try File.makeFolder("\(folder)/\(module)")
             let current = sources.map(\.name) + ["Switch.swift"]
-            for name in Folder.names(in: "\(folder)/\(module)") ?? [] where !current.contains(name) {
-                unsafe unlink("\(folder)/\(module)/\(name)")
-            }
+            File.remove(in: "\(folder)/\(module)") { !current.contains($0) }
         }
     }
 

@@ -56,7 +56,7 @@ enum RunCommand {
     static func present(_ report: RunReport, arguments: Arguments) throws {
         Console.say(["", Console.styled(report.headline + ".", style: .strong)] + report.details)
         Console.say(Page.wrapped(report.verdict).map { Console.styled($0, verdict: report.outcome.verdict) })
-        try arguments.write(report.json.pretty, toFileOf: "json")
+        try arguments.write(report.json.text + "\n", toFileOf: "json")
         try arguments.write(report.schedule.text, toFileOf: "save")
         try arguments.write(report.trace.map { $0.json.text + "\n" }.joined(), toFileOf: "trace")
         try arguments.write(report.html, toFileOf: "html")

@@ -40,7 +40,7 @@ enum SweepCommand {
     private static func sweep(_ arguments: Arguments) async throws -> ExitCode {
         let report = try await run(arguments, repeatingEvery: Sweep.repeated)
         Console.say(report.lines)
-        try arguments.write(report.json.pretty, toFileOf: "json")
+        try arguments.write(report.json.text + "\n", toFileOf: "json")
         try arguments.value("save").map(report.save)
         return report.exitCode
     }

@@ -1,4 +1,3 @@
-internal import RedlockHost
 internal import RedlockPlatform
 
 /// Independent redis-server processes on free loopback ports, with their data in a temporary folder. The servers are
@@ -29,8 +28,8 @@ package final class LocalCluster: Sendable {
         launcher: [String] = [],
         tls makeTLS: ((_ folder: String) throws -> LocalTLS)? = nil
     ) throws {
-        guard let path = Folder.makeTemporary("redlock") else {
-            throw LocalNode.StartError(description: "cannot create a temporary folder in \(Folder.temporary)")
+        guard let path = Files.makeTemporaryFolder("redlock") else {
+            throw LocalNode.StartError(description: "cannot create a temporary folder in \(Files.temporaryFolder)")
         }
         folder = path
         reaper = try Reaper(folder: folder)

@@ -1,4 +1,3 @@
-internal import RedlockHost
 internal import RedlockPlatform
 
 /// A temporary folder, which is deleted with its contents when this object is deallocated.
@@ -10,32 +9,17 @@ package final class TemporaryFolder: Sendable {
     package let path: String
 
     package init() throws(Failure) {
-        guard let path = Folder.makeTemporary("redlock", in: "/tmp") else {
+        guard let path = Files.makeTemporaryFolder("redlock", in: "/tmp") else {
             throw Failure(description: "cannot create a folder in /tmp: \(describeError(errno))")
         }
         self.path = path
     }
 
-    deinit { Self.delete(path) }
+    deinit { Files.remove(path) }
 
-    package var names: [String] { Folder.names(in: path) ?? [] }
+    package var names: [String] { Files.names(in: path) ?? [] }
 
-    package func write(_ text: String, to name: String) throws(Failure) {
-        let file = unsafe fopen("\(path)/\(name)", "w")
-        guard let file = unsafe file else { throw Failure(description: "cannot write \(path)/\(name)") }
-        let bytes = Array(text.utf8)
-        let written = unsafe fwrite(bytes, 1, bytes.count, file)
-        guard unsafe fclose(file) == 0, written == bytes.count else {
-            throw Failure(description: "cannot write \(path)/\(name)")
-        }
-    }
+    package func write(_ text: String, to name: String) throws { try Files.write(text, to: "\(path)/\(name)") }
 
-    package func text(of name: String) -> String? { Folder.text(of: "\(path)/\(name)") }
-
-    /// Deletes a file or folder. Symbolic links are deleted, and not followed.
-    private static func delete(_ path: String) {
-        if unsafe unlink(path) == 0 { return }
-        for name in Folder.names(in: path) ?? [] { delete("\(path)/\(name)") }
-        unsafe rmdir(path)
-    }
+    package func text(of name: String) -> String? { Files.text(of: "\(path)/\(name)") }
 }

@@ -89,6 +89,18 @@ static inline void redlock_curl_set_write(redlock_libcurl library, CURL *request
     library.curl_easy_setopt(request, CURLOPT_WRITEDATA, context);
 }
 
+static inline int redlock_curl_count_send(void *count, char *peer, char *local, int peer_port, int local_port) {
+    (void)peer, (void)local, (void)peer_port, (void)local_port;
+    ++*(int *)count;
+    return CURL_PREREQFUNC_OK;
+}
+
+// Adds one to `count` each time the request is about to be sent.
+static inline void redlock_curl_count_sends(redlock_libcurl library, CURL *request, int *count) {
+    library.curl_easy_setopt(request, CURLOPT_PREREQFUNCTION, redlock_curl_count_send);
+    library.curl_easy_setopt(request, CURLOPT_PREREQDATA, count);
+}
+
 static inline long redlock_curl_status(redlock_libcurl library, CURL *request) {
     long status = 0;
     library.curl_easy_getinfo(request, CURLINFO_RESPONSE_CODE, &status);

@@ -122,12 +122,13 @@ package struct Arguments: Sendable {
             throw UsageError("\(spelling) needs a value: \(spelling) \(kind.placeholder)")
         }
         if !option.takesURL { try Self.refuseURLs([value], as: "the value of \(source(of: option.name))") }
-        found.append((option.name, value))
-        if case .bytes = kind { return }
-        guard let text = String(validating: value, as: UTF8.self) else {
+        if case .bytes = kind { return found.append((option.name, value)) }
+        guard var text = String(validating: value, as: UTF8.self) else {
             // The error message omits the value, which may contain a password.
             throw UsageError("\(source(of: option.name)) is not valid UTF-8")
         }
+        if option.variable != nil { text = SettingText(value, source: spelling).text }
+        found.append((option.name, Array(text.utf8)))
         if case .choice(_, let choices) = kind, !choices.contains(text) {
             throw UsageError(
                 "\(source(of: option.name)) is '\(text.withoutCredentials)'; it must be \(choices.alternatives)")

@@ -1,3 +1,4 @@
+internal import RedlockJSON
 internal import RedlockPlatform
 
 /// A command-line program with subcommands. Dispatches to the requested subcommand, and provides help, version, shell
@@ -158,7 +159,7 @@ extension Program {
             let label = Console.styled("\(place):", style: .bad, on: .errors)
             return Console.complain("\(label) \(error)\n\(help)")
         }
-        var object = JSONObject(event: "failed")
+        var object = JSON(event: "failed")
         object.add("code", value: "invalidArgument")
         object.add("message", value: "\(error)")
         object.add("hint", value: help)

@@ -38,12 +38,12 @@ final class BlockingEtcdClient: @unchecked Sendable {
         try answer {
             self.search.begin { result in
                 self.session = try? result.get().session
-                self.finish(result.map { ($0.answer, $0.date) })
+                self.finish(result.map { EtcdSession.Response(value: $0.answer, date: $0.date) })
             }
         }.date
     }
 
-    func ask(_ path: String, request: JSON) throws(EtcdFailure) -> (value: JSON, date: Int64?) {
+    func ask(_ path: String, request: JSON) throws(EtcdFailure) -> EtcdSession.Response {
         try answer { self.session?.ask(path, request: request, self.finish) }
     }
 
@@ -69,7 +69,7 @@ final class BlockingEtcdClient: @unchecked Sendable {
 
     private func answer(
         to question: @escaping @Sendable () -> Void
-    ) throws(EtcdFailure) -> (value: JSON, date: Int64?) {
+    ) throws(EtcdFailure) -> EtcdSession.Response {
         loop.perform(question)
         let answer = answers.wait(atMost: Self.timeout) { $0.popFirst() }
         return try (answer ?? .failure(EtcdFailure(text: "the server did not answer in time"))).get()

@@ -19,18 +19,13 @@ struct Certificates: Sendable {
 
     private static func read(_ path: String?) throws(EtcdFailure) -> [UInt8]? {
         guard let path else { return nil }
-        guard let file = unsafe fopen(path, "re") else {
-            throw EtcdFailure(text: "cannot read \(path.printable): \(describeError(errno))")
+        let bytes: [UInt8]
+        do { bytes = try Files.bytes(of: path, limit: fileBytes) } catch {
+            throw EtcdFailure(text: "\(path.printable) \(error)")
         }
-        defer { unsafe fclose(file) }
-        let bytes = unsafe [UInt8](unsafeUninitializedCapacity: fileBytes + 1) {
-            unsafe $1 = fread($0.baseAddress, 1, $0.count, file)
-        }
-        guard (1...fileBytes).contains(bytes.count) else {
-            throw EtcdFailure(text: "\(path.printable) must contain 1 to \(fileBytes) bytes")
-        }
-        // Return a copy, so that the cache does not keep the buffer's unused capacity.
-        return bytes.map { $0 }
+        // A file that is being replaced can be empty. The cache then keeps its old content.
+        guard !bytes.isEmpty else { throw EtcdFailure(text: "\(path.printable) is empty") }
+        return bytes
     }
 }
 #endif

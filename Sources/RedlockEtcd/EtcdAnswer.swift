@@ -34,7 +34,7 @@ enum EtcdAnswer {
                             "with authentication enabled, etcd's JSON gateway rejects a client certificate that has a common name (CN); "
                             + "use a certificate without a CN, and write etcd://user:password@host"))
             }
-            let advice = status == 404 ? "; if it is etcd, start it with enable-grpc-gateway" : ""
+            let advice = status == 404 ? "; if it is etcd, use version 3.4 or later, with enable-grpc-gateway" : ""
             return .failure(EtcdFailure(text: "this is not an etcd JSON gateway: HTTP status \(status)\(advice)"))
         }
         // A streamed response reports errors in its body, because the HTTP status has already been sent.
@@ -60,7 +60,7 @@ enum EtcdAnswer {
         case 3 where text.contains("authentication failed"):
             return EtcdFailure(text: "wrong user or password", kind: .denied)
         // Users or roles have changed since the client authenticated.
-        case 3 where text.contains("revision of auth store is old"):
+        case 3 where text.contains("revision of auth store is old"), 2 where text.contains("revision in header is old"):
             return EtcdFailure(text: words, isSignedOut: true)
         // The request was cancelled by a shutdown, has timed out, or found the member unavailable.
         case 1, 4, 14: return EtcdFailure(text: words, kind: .notReady)

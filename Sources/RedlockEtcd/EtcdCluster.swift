@@ -21,7 +21,7 @@ enum EtcdCluster {
             "Each lock adds about 300 bytes to the history. Once the quota is reached, locks cannot be acquired or renewed."
         let compact = "Start the members with `--auto-compaction-mode=periodic --auto-compaction-retention=5m`."
         var remarks: [ServerInfo.Remark] = []
-        if status.elements(of: "errors").contains(where: { $0.compact.contains("NOSPACE") }) {
+        if status.elements(of: "errors").contains(where: { $0.text.contains("NOSPACE") }) {
             remarks.append(
                 ServerInfo.Remark(
                     seen: "the etcd database is full (alarm NOSPACE)", risk: "Locks cannot be acquired or renewed.",

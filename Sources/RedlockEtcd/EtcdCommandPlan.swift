@@ -48,6 +48,14 @@ struct EtcdCommandPlan: Sendable {
     /// The command that this plan implements; nil for a follow-up plan from ``Outcome/instead(_:)``.
     private(set) var command: Command?
 
+    /// Interprets the result of a transaction that libcurl has sent twice. Only a release cannot tell its own effect
+    /// from a loss of the key. If no other client has the lock, that makes no difference.
+    func outcome(ofRepeated result: JSON, date: Int64) -> Outcome {
+        guard case .release(.nothing) = command?.verb, !result.succeeded else { return outcome(result, date) }
+        let doubt = "the reply was lost, and another client has the lock now"
+        return .answer(result.responses.first?.pair == nil ? .released : .failed(.other, doubt))
+    }
+
     var isAcquire: Bool { command?.isAcquire == true }
     var writes: Bool { if case .ask? = command?.operation { false } else { true } }
 }
@@ -89,8 +97,12 @@ extension EtcdCommandPlan {
                 old.map { EtcdRequest.value(of: storeKey, is: .equal, value: [UInt8]($0.utf8)) }
                 ?? EtcdRequest.isMissing(storeKey)
             let request = EtcdRequest.transaction(
-                if: [isExpected], success: [EtcdRequest.put(storeKey, value: [UInt8](text.utf8))])
-            self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
+                if: [isExpected], success: [EtcdRequest.put(storeKey, value: [UInt8](text.utf8))],
+                else: [EtcdRequest.range(storeKey)])
+            self.init(request: { _ in request }) { result, _ in
+                .answer(
+                    result.succeeded || result.responses.first?.pair?.value == Array(text.utf8) ? .granted : .refused())
+            }
             // A client tests whether a node accepts writes by rewriting the data-loss marker unchanged. The test must
             // fail if etcd's database is full. A full etcd still accepts writes in a nested transaction, but refuses to
             // grant leases. So request an etcd lease too.
@@ -127,7 +139,9 @@ extension EtcdCommandPlan {
                 repairing: key, ownerID: ownerID, value: value, seconds: Self.seconds(milliseconds), holding: holding)
         case .release(.nothing):
             self.init(key) { _ in
-                EtcdRequest.transaction(if: Self.isHeld(storeKey, by: ownerID), success: [EtcdRequest.delete(storeKey)])
+                EtcdRequest.transaction(
+                    if: Self.isHeld(storeKey, by: ownerID), success: [EtcdRequest.delete(storeKey)],
+                    else: [EtcdRequest.range(storeKey)])
             } answer: {
                 $0.succeeded ? .released : .missing
             }
@@ -192,6 +206,12 @@ extension EtcdCommandPlan {
             let responses = result.responses
             guard result.succeeded else {
                 let pair = responses.first?.pair
+                // Each attempt has its own owner ID, so the first copy of a repeated request has set this key. Whether
+                // it has also stored the token is unknown, so that is offered again.
+                if let pair, let ownerID = pair.ownerID, pair.value == value {
+                    guard let token = acquisition.proposedToken else { return .answer(.granted) }
+                    return .instead(EtcdCommandPlan(Command(.verb(.raise(to: token)), key: key, ownerID: ownerID)))
+                }
                 guard acquisition != .plain || pair?.hold != nil || revision != 0 else { return .answer(.refused()) }
                 return Self.remaining(of: pair, at: date) { remaining in
                     guard let remaining else {

@@ -138,12 +138,12 @@ extension EtcdNodeConnection {
     ///
     /// - Parameter failed: Called for an error that affects only this request. Other errors close the connection.
     private func ask(
-        _ path: String, request: JSON, answered: @escaping (JSON, _ date: Int64?) -> Void,
+        _ path: String, request: JSON, answered: @escaping (EtcdSession.Response) -> Void,
         failed: @escaping (NodeError.Kind, EtcdFailure) -> Void
     ) {
         session?.ask(path, request: request) { [self] answer in
             switch answer {
-            case .success(let (value, date)): answered(value, date)
+            case .success(let response): answered(response)
             case .failure(let failure):
                 guard let kind = failure.errorKind else { return end(failure) }
                 failed(kind, failure)
@@ -155,7 +155,8 @@ extension EtcdNodeConnection {
 
     private func transact(_ requests: [JSON]) {
         let request = EtcdRequest.transaction(success: requests.map(EtcdRequest.nested))
-        ask("/v3/kv/txn", request: request) { [self] value, date in
+        ask("/v3/kv/txn", request: request) { [self] response in
+            let value = response.value
             guard value.succeeded, value["header"]?.identifier("cluster_id") == cluster,
                 let revision = value["header"]?.integer("revision")
             else { return end(EtcdFailure(text: "the response came from a different cluster", kind: .unreachable)) }
@@ -166,7 +167,9 @@ extension EtcdNodeConnection {
             guard results.count == requests.count else {
                 return end(EtcdFailure(text: "a transaction returned the wrong number of results"))
             }
-            queue.endTransaction(results, revision: revision, date: date ?? 0, at: time.nanoseconds)
+            queue.endTransaction(
+                results, revision: revision, date: response.date ?? 0, wasRepeated: response.wasRepeated,
+                at: time.nanoseconds)
         } failed: { [self] kind, failure in
             queue.failTransaction(
                 kind, reason: failure.text, isLeaseMissing: failure.isLeaseMissing, at: time.nanoseconds)
@@ -176,16 +179,20 @@ extension EtcdNodeConnection {
     private func grant(_ id: Int64, seconds: Int64) {
         let ttl = seconds + EtcdLease.sharing
         ask("/v3/lease/grant", request: .record(["ID": .string(String(id)), "TTL": .string(String(ttl))])) {
-            [self] value, date in
-            guard value.integer("ID") == id, let granted = value.integer("TTL"), granted >= ttl else {
+            [self] response in
+            guard response.value.integer("ID") == id, let granted = response.value.integer("TTL"), granted >= ttl else {
                 return end(EtcdFailure(text: "etcd did not grant a lease of \(ttl) s"))
             }
             if session?.hasUser == true {
                 anchor(lease: id, seconds: seconds, grantedTTL: granted)
             } else {
-                queue.endGrant(seconds, date: date)
+                queue.endGrant(seconds, date: response.date)
             }
         } failed: { [self] kind, failure in
+            // The ID is random, so the first copy of a repeated request has created the lease. Its age is unknown.
+            guard !failure.text.contains("lease already exists") else {
+                return queue.askForGrantAgain(seconds, at: time.nanoseconds)
+            }
             queue.failGrant(seconds, kind: kind, reason: failure.text)
         }
     }
@@ -200,7 +207,7 @@ extension EtcdNodeConnection {
             "/v3/kv/txn",
             request: EtcdRequest.transaction(success: [EtcdRequest.put(EtcdKeys.anchor(of: id), value: [], lease: id)])
         ) {
-            [self] _, _ in
+            [self] _ in
             confirm(lease: id, seconds: seconds, grantedTTL: grantedTTL)
         } failed: { [self] kind, failure in
             queue.failGrant(seconds, kind: kind, reason: failure.text)
@@ -208,13 +215,14 @@ extension EtcdNodeConnection {
     }
 
     private func confirm(lease id: Int64, seconds: Int64, grantedTTL: Int64) {
-        ask("/v3/lease/timetolive", request: .record(["ID": .string(String(id)), "keys": true])) { [self] value, date in
+        ask("/v3/lease/timetolive", request: .record(["ID": .string(String(id)), "keys": true])) { [self] response in
+            let value = response.value
             let isAnchored = value.elements(of: "keys").contains(.string(Base64.encode(EtcdKeys.anchor(of: id))))
             guard isAnchored, value.integer("grantedTTL") == grantedTTL else {
                 return queue.failGrant(
                     seconds, kind: .other, reason: "another etcd client has revoked or replaced this client's lease")
             }
-            queue.endGrant(seconds, date: date)
+            queue.endGrant(seconds, date: response.date)
         } failed: { [self] kind, failure in
             queue.failGrant(seconds, kind: kind, reason: failure.text)
         }
@@ -223,7 +231,8 @@ extension EtcdNodeConnection {
     /// Deletes the old fencing counters of one page. No command waits for this, and a failure closes nothing.
     private func clean(after cursor: [UInt8]) {
         session?.ask("/v3/kv/txn", request: EtcdCounterPage.request(after: cursor)) { [self] answer in
-            guard case .success(let (value, date?)) = answer, case let page = EtcdCounterPage(value), page.mark != nil
+            guard case .success(let response) = answer, let date = response.date,
+                case let page = EtcdCounterPage(response.value), page.mark != nil
             else { return cleaning.fail(at: time.nanoseconds) }
             let horizon = LowWaterMark.horizon(at: min(time.wallMicroseconds, date * 1_000_000))
             guard !page.counters(upTo: horizon).isEmpty else { return cleaning.end(at: page.next) }
@@ -235,8 +244,8 @@ extension EtcdNodeConnection {
 
     /// Requests the remaining TTL of the etcd lease that a key is attached to.
     private func askTime(of lease: Int64) {
-        ask("/v3/lease/timetolive", request: .record(["ID": .string(String(lease))])) { [self] value, _ in
-            queue.endQuestion(about: lease, seconds: value.integer("TTL") ?? 0, at: time.nanoseconds)
+        ask("/v3/lease/timetolive", request: .record(["ID": .string(String(lease))])) { [self] response in
+            queue.endQuestion(about: lease, seconds: response.value.integer("TTL") ?? 0, at: time.nanoseconds)
         } failed: { [self] _, failure in
             end(failure)
         }

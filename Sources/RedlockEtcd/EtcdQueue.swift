@@ -207,11 +207,17 @@ extension EtcdQueue {
 extension EtcdQueue {
     /// Handles the results of the transaction in flight.
     ///
-    /// - Parameter date: The server's clock, in seconds since 1970.
-    mutating func endTransaction(_ results: [JSON], revision: Int64, date: Int64, at now: Int64) {
+    /// - Parameters:
+    ///   - date: The server's clock, in seconds since 1970.
+    ///   - wasRepeated: Whether the transaction was sent twice.
+    mutating func endTransaction(
+        _ results: [JSON], revision: Int64, date: Int64, wasRepeated: Bool = false, at now: Int64
+    ) {
         leases.observe(revision: revision, at: now)
         for (index, result) in zip(takeTransaction(at: now), results) {
-            apply(entries[index].plan.outcome(result, date), to: index, at: now)
+            let plan = entries[index].plan
+            let outcome = wasRepeated ? plan.outcome(ofRepeated: result, date: date) : plan.outcome(result, date)
+            apply(outcome, to: index, at: now)
         }
     }
 
@@ -261,6 +267,14 @@ extension EtcdQueue {
 
     mutating func endGrant(_ seconds: Int64, date: Int64? = nil) {
         leases.endGrant(seconds, isGranted: true, date: date)
+    }
+
+    /// Forgets a grant, so that ``nextRequests(at:)`` asks for another lease. That counts as a try of each command.
+    mutating func askForGrantAgain(_ seconds: Int64, at now: Int64) {
+        leases.endGrant(seconds, isGranted: false)
+        for (index, entry) in entries.enumerated() where entry.isUnsent && entry.plan.seconds == seconds {
+            sendAgain(index, orFailWith: "etcd grants no lease", at: now)
+        }
     }
 
     mutating func failGrant(_ seconds: Int64, kind: NodeError.Kind, reason: String) {

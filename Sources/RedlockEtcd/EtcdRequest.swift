@@ -1,4 +1,5 @@
 internal import RedlockJSON
+internal import RedlockPlatform
 
 /// Builds transactions and other requests in the format of etcd's JSON gateway.
 enum EtcdRequest {

@@ -107,7 +107,8 @@ final class EtcdSearch {
             session.ask("/v3/kv/txn", request: EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.marker)])) {
                 [self] answer in
                 switch answer {
-                case .success(let (value, date)): take(Finding(session: session, answer: value, date: date))
+                case .success(let response):
+                    take(Finding(session: session, answer: response.value, date: response.date))
                 case .failure(let failure): dropCandidate(failure)
                 }
             }

@@ -6,7 +6,15 @@ internal import RedlockIO
 
 /// Sends requests to one etcd member, and authenticates if the address includes a user.
 final class EtcdSession {
-    typealias Answer = Result<(value: JSON, date: Int64?), EtcdFailure>
+    struct Response {
+        var value: JSON
+        /// The server's clock, in seconds since 1970.
+        var date: Int64?
+        /// Whether the request was sent twice, so that ``value`` may describe the effect of the first copy.
+        var wasRepeated = false
+    }
+
+    typealias Answer = Result<Response, EtcdFailure>
 
     private let client: HTTPClient
     private var user: String?
@@ -28,7 +36,7 @@ final class EtcdSession {
         user = address.user
         password = address.password
         guard case .tcp(let host, let port) = member else { preconditionFailure("etcd has no Unix socket") }
-        let named = NodeAddress.Endpoint.tcp(host: address.tls?.serverName ?? host, port: port)
+        let named = NodeAddress.Endpoint.tcp(host: address.tls?.certificateName(of: host) ?? host, port: port)
         let dialled = NodeAddress.Endpoint.tcp(host: numericHost ?? host, port: port)
         server = HTTPClient.Server(
             url: "\(address.tls == nil ? "http" : "https")://\(named)",
@@ -90,8 +98,9 @@ final class EtcdSession {
             // passwords first, and enable authentication later.
             if case .failure(let failure) = answer, failure.hasNoUsers { return end(.success(())) }
             end(
-                answer.flatMap { value, _ in
-                    guard case .string(let token)? = value["token"], !token.utf8.contains(where: { $0 < 0x20 }) else {
+                answer.flatMap { response in
+                    guard case .string(let token)? = response.value["token"], !token.utf8.contains(where: { $0 < 0x20 })
+                    else {
                         return .failure(EtcdFailure(text: "etcd returned no valid authentication token"))
                     }
                     server.authorization = token
@@ -120,7 +129,9 @@ final class EtcdSession {
         send(path, request: request, line: nil) { result in
             answered(
                 result.flatMap { response in
-                    EtcdAnswer.read(response.body, status: response.status).map { ($0, response.date) }
+                    EtcdAnswer.read(response.body, status: response.status).map {
+                        Response(value: $0, date: response.date, wasRepeated: response.wasRepeated)
+                    }
                 })
         }
     }
@@ -157,7 +168,7 @@ final class EtcdSession {
     ) {
         guard !isClosed else { return }
         var id: HTTPClient.RequestID?
-        id = client.post(path, body: request.compact, to: server, within: line == nil ? timeLimit() : nil, line: line) {
+        id = client.post(path, body: request.text, to: server, within: line == nil ? timeLimit() : nil, line: line) {
             [self] result in
             if let id { requests.remove(id) }
             completion(

@@ -6,6 +6,9 @@ internal import RedlockCore
 
 /// Sends POST requests with libcurl, on the event loop. Connections are reused. Redirects are not followed, and no
 /// proxy is used.
+///
+/// If a reused connection dies before the response, libcurl sends the request again, although the server may have
+/// executed it. That hides the closing of idle connections, so it stays on, and *every request must be safe to repeat.*
 @safe final class HTTPClient {
 
     /// The address, TLS settings and credentials for requests to one server.
@@ -26,6 +29,7 @@ internal import RedlockCore
         /// The `Date` header, in seconds since 1970; nil if the header is missing.
         var date: Int64?
         var body: [UInt8]
+        var wasRepeated: Bool
     }
 
     /// The reason why no response was received.
@@ -226,6 +230,7 @@ extension HTTPClient {
         private var isTooLong = false
         /// libcurl's error buffer. It gives details that the error code lacks, such as why a certificate was rejected.
         private let cause = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
+        private let sends = UnsafeMutablePointer<Int32>.allocate(capacity: 1)
         /// The lines of a streamed response that have not been delivered yet.
         var lines: [[UInt8]] = []
         /// The callback for each line of a streamed response.
@@ -239,6 +244,8 @@ extension HTTPClient {
             unsafe self.easy = unsafe easy
             self.line = line
             self.completion = completion
+            unsafe sends.initialize(to: 0)
+            unsafe redlock_curl_count_sends(libcurl, easy, sends)
             unsafe cause.initialize(to: 0)
             unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_ERRORBUFFER, cause)
         }
@@ -246,6 +253,7 @@ extension HTTPClient {
         deinit {
             unsafe libcurl.curl_easy_cleanup(easy)
             unsafe cause.deallocate()
+            unsafe sends.deallocate()
             unsafe lists.forEach { unsafe libcurl.curl_slist_free_all($0) }
         }
 
@@ -311,7 +319,7 @@ extension HTTPClient {
                 Response(
                     status: Int(unsafe redlock_curl_status(libcurl, easy)),
                     date: UInt32(exactly: date).map { Int64($0) },
-                    body: body))
+                    body: body, wasRepeated: unsafe sends.pointee > 1))
         }
     }
 }

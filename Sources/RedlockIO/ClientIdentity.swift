@@ -20,7 +20,7 @@ package struct ClientIdentity: Hashable, Sendable {
     ///
     /// - Parameter text: Extra text to append to the label. Printable ASCII, at most ``Limits/holderBytes``.
     package static func process(adding text: String = "") -> ClientIdentity {
-        let start = startOfProcess.map { " start=\(utc($0))" } ?? ""
+        let start = startOfProcess.map { " start=\(utcText(secondsSince1970: Int64($0)))" } ?? ""
         let rest = " pid=\(getpid())\(start)" + (text.isEmpty ? "" : " \(text)")
         // Truncate the host name, which is the only part that can make the label too long.
         let host = String(host.prefix(Limits.labelBytes - rest.utf8.count))
@@ -41,20 +41,11 @@ package struct ClientIdentity: Hashable, Sendable {
     private static var startOfProcess: Int? {
         // The program name in `stat` is in parentheses, and may itself contain spaces and parentheses. So count the
         // fields from the last `)`: the start time (field 22) is the 20th field after it.
-        guard let fields = textOfFile(at: "/proc/self/stat")?.split(separator: ")").last?.split(separator: " "),
+        guard let fields = Files.text(of: "/proc/self/stat")?.split(separator: ")").last?.split(separator: " "),
             fields.count > 19, let ticks = Int(fields[19]),
-            let boot = textOfFile(at: "/proc/stat")?.split(separator: "\n").first(where: { $0.hasPrefix("btime ") }),
+            let boot = Files.text(of: "/proc/stat")?.split(separator: "\n").first(where: { $0.hasPrefix("btime ") }),
             let bootedAt = Int(boot.dropFirst(6))
         else { return nil }
         return bootedAt + ticks / max(sysconf(Int32(_SC_CLK_TCK)), 1)
-    }
-
-    private static func utc(_ seconds: Int) -> String {
-        var seconds = seconds
-        var parts = unsafe tm()
-        unsafe gmtime_r(&seconds, &parts)
-        var text = [CChar](repeating: 0, count: 32)
-        let count = unsafe strftime(&text, text.count, "%Y-%m-%dT%H:%M:%SZ", &parts)
-        return String(decoding: text[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 }

@@ -41,12 +41,13 @@ extension NodeAddress {
 
 extension NodeAddress.Endpoint {
     /// Parses an address that a server has announced; returns nil if the address is invalid. If the host is missing,
-    /// the host of `sender` is used.
+    /// the host of `sender` is used. A cluster writes `?` for a host that it does not know.
     package init?(host: some StringProtocol, port: some StringProtocol, from sender: Self) {
-        guard let port = UInt16(port), port > 0, host.utf8.count <= 255, !host.contains(" "), host.printable == host
+        guard let port = UInt16(port), port > 0, host.utf8.count <= 255, !host.contains(" "), host.printable == host,
+            host != "?"
         else { return nil }
         switch sender {
-        case _ where !host.isEmpty && host != "?":
+        case _ where !host.isEmpty:
             self = .tcp(host: SocketAddress.canonical(host.lowercased()), port: port)
         case .tcp(let host, _): self = .tcp(host: host, port: port)
         case .unix: self = sender

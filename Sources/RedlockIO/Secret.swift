@@ -13,27 +13,17 @@ package struct Secret: Hashable, Sendable {
         self.password = password
     }
 
-    /// Reads the password from a file, and removes trailing newlines.
+    /// Reads the password from a file, without a byte order mark and final line ends.
     package init(user: String?, file path: String) throws(NodeAddress.ParseError) {
-        func failure(_ what: String) -> NodeAddress.ParseError {
+        var bytes: ArraySlice<UInt8>
+        do { bytes = try Files.bytes(of: path, limit: Self.fileBytes).savedText() } catch {
             // Leave the path out of the message, because the user may have entered a password as the path by mistake.
-            NodeAddress.ParseError(description: "the password-file \(what)")
+            throw NodeAddress.error("the password-file \(error)")
         }
-        let file = unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-        guard file >= 0 else { throw failure("cannot be opened: \(describeError(errno))") }
-        defer { close(file) }
-        var status = stat()
-        guard unsafe fstat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-            throw failure("must be a regular file, because it is read for each connection")
-        }
-        var bytes = [UInt8](repeating: 0, count: Self.fileBytes + 1)
-        let count = unsafe read(file, &bytes, bytes.count)
-        guard count >= 0 else { throw failure("cannot be read: \(describeError(errno))") }
-        bytes.removeLast(bytes.count - count)
         while bytes.last == 0x0a || bytes.last == 0x0d { bytes.removeLast() }
-        guard count <= Self.fileBytes, !bytes.isEmpty, !bytes.contains(0),
-            let password = String(validating: bytes, as: UTF8.self)
-        else { throw failure("must contain 1 to \(Self.fileBytes) bytes of UTF-8 text") }
+        guard !bytes.isEmpty, let password = String(validating: bytes, as: UTF8.self) else {
+            throw NodeAddress.error("the password-file must contain 1 to \(Self.fileBytes) bytes of UTF-8 text")
+        }
         self.init(user: user, password: password)
     }
 }

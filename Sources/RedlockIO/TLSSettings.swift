@@ -15,6 +15,12 @@ package struct TLSSettings: Hashable, Sendable {
 
     package init() {}
 
+    /// Returns the name that the certificate of this host must have. Certificates omit the final dot of an absolute name.
+    package func certificateName(of host: String) -> String {
+        let name = serverName ?? host
+        return name.hasSuffix(".") ? String(name.dropLast()) : name
+    }
+
     /// Whether this build supports TLS.
     package static let isSupported: Bool = {
         #if TLS

@@ -8,4 +8,10 @@ package enum WallClock {
         unsafe clock_gettime(CLOCK_REALTIME, &now)
         return Int64(now.tv_sec) * 1_000_000 + Int64(now.tv_nsec) / 1_000
     }
+
+    /// The current time for logs, to the microsecond: `2026-02-03T04:05:06.123456Z`.
+    package static var text: String {
+        let (seconds, fraction) = microseconds.quotientAndRemainder(dividingBy: 1_000_000)
+        return "\(utcText(secondsSince1970: seconds).dropLast()).\(String(1_000_000 + fraction).dropFirst())Z"
+    }
 }

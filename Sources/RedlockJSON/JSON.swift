@@ -2,12 +2,11 @@ internal import RedlockPlatform
 
 /// A JSON value whose objects preserve the order of their keys.
 ///
-/// Does not use Foundation, because the output must be byte for byte the same on every run.
+/// Is written without `JSONEncoder`, which leaves bidi controls such as U+202E unescaped.
 package indirect enum JSON: Hashable, Sendable {
     case null
     case bool(Bool)
     case number(Int64)
-    /// A floating-point number, for output only. The parser rejects numbers with a fraction.
     case decimal(Double)
     case string(String)
     case array([JSON])
@@ -21,10 +20,6 @@ package indirect enum JSON: Hashable, Sendable {
             self.key = key
             self.value = value
         }
-    }
-
-    package struct ParseError: Error, Hashable, CustomStringConvertible {
-        package var description: String
     }
 
     /// Creates an object with the members in the given order. Members whose value is nil are omitted.
@@ -45,51 +40,55 @@ extension JSON: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral, Express
     package init(_ number: Int) { self = .number(Int64(number)) }
 }
 
+// MARK: - Adding members
+
+extension JSON {
+    /// Creates an empty object.
+    package init() { self = .object([]) }
+
+    /// Appends a member to this object, unless the value is nil.
+    package mutating func add(_ key: String, value: JSON?) {
+        guard case .object(let members) = self else { preconditionFailure("only an object has members") }
+        if let value { self = .object(members + [Member(key, value: value)]) }
+    }
+
+    package mutating func add(_ key: String, value: String?) { add(key, value: value.map(JSON.string)) }
+    package mutating func add(_ key: String, value: Bool?) { add(key, value: value.map(JSON.bool)) }
+    package mutating func add(_ key: String, value: (some BinaryInteger)?) {
+        add(key, value: value.map { JSON(Int($0)) })
+    }
+    package mutating func add(_ key: String, values: [JSON]) { add(key, value: JSON.array(values)) }
+    package mutating func add(_ key: String, values: [String]) { add(key, values: values.map(JSON.string)) }
+
+    /// Adds a number, rounded to thousandths.
+    package mutating func add(_ key: String, value: Double?) {
+        add(key, value: value.map { JSON.decimal(($0 * 1_000).rounded() / 1_000) })
+    }
+}
+
 // MARK: - Writing
 
 extension JSON {
-    /// The value on one line, with spaces after commas and colons.
-    package var text: String { formatted(separators: .spaced) }
-
-    /// The value on one line, without spaces.
-    package var compact: String { formatted(separators: .compact) }
-
-    /// The ``compact`` form with all non-ASCII characters escaped.
+    /// The ``text`` with all non-ASCII characters escaped.
     package var ascii: String {
-        compact.utf16.reduce(into: "") { text, unit in
-            if unit < 0x80 {
-                text.unicodeScalars.append(Unicode.Scalar(UInt8(unit)))
-            } else {
-                text += Self.escape(unit)
-            }
+        text.utf16.reduce(into: "") { result, unit in
+            result += unit < 0x80 ? String(Unicode.Scalar(UInt8(unit))) : Self.escape(unit)
         }
     }
 
     private static func escape(_ unit: UInt16) -> String { "\\u" + ("000" + String(unit, radix: 16)).suffix(4) }
 
-    private struct Separators {
-        static let spaced = Separators(element: ", ", key: ": ")
-        static let compact = Separators(element: ",", key: ":")
-
-        let element: String
-        let key: String
-    }
-
-    private func formatted(separators: Separators) -> String {
+    /// The value on one line, without spaces.
+    package var text: String {
         switch self {
-        case .null: return "null"
-        case .bool(let value): return String(value)
-        case .number(let value): return String(value)
-        case .decimal(let value): return String(value)
-        case .string(let value): return JSON.quoted(value)
-        case .array(let elements):
-            let texts = elements.map { $0.formatted(separators: separators) }
-            return "[" + texts.joined(separator: separators.element) + "]"
+        case .null: "null"
+        case .bool(let value): String(value)
+        case .number(let value): String(value)
+        case .decimal(let value): String(value)
+        case .string(let value): Self.quoted(value)
+        case .array(let elements): "[" + elements.map(\.text).joined(separator: ",") + "]"
         case .object(let members):
-            let texts = members.map { member in
-                JSON.quoted(member.key) + separators.key + member.value.formatted(separators: separators)
-            }
-            return "{" + texts.joined(separator: separators.element) + "}"
+            "{" + members.map { Self.quoted($0.key) + ":" + $0.value.text }.joined(separator: ",") + "}"
         }
     }
 

@@ -7,7 +7,11 @@ package struct SettingError: Error, CustomStringConvertible {
     }
 }
 
-/// The value of a command line option or an environment variable, as the user wrote it.
+/// The value of an option, an environment variable or a line of the configuration file, as the user wrote it.
+///
+/// Secrets end in a newline, and Docker's `--env-file` keeps the quotes that a shell removes. The rule: *white space
+/// and quotes around a value do not count.* A key prefix is refused instead, unless they are syntax of the file: earlier
+/// releases took them for a part of it, so dropping them would move the locks away from the clients that still run.
 package struct SettingText: Sendable {
     package let bytes: [UInt8]
     /// The name of the option or the variable, for error messages.
@@ -18,7 +22,32 @@ package struct SettingText: Sendable {
         self.source = source
     }
 
-    package var text: String { String(decoding: bytes, as: UTF8.self) }
+    package var text: String { String(decoding: bytes[...].trimmed.unquoted.trimmed, as: UTF8.self) }
+
+    /// Returns the bytes, unless they have something that a reader would not take for a part of a key.
+    package func keyPrefix() throws(SettingError) -> [UInt8] {
+        let raw = String(decoding: bytes, as: UTF8.self)
+        let scalars = raw.unicodeScalars
+        let ends = [scalars.first, scalars.last].compactMap(\.self)
+        let problems =
+            [
+                "a comment": bytes[...].hasComment,
+                "a line end or another invisible character": scalars.contains {
+                    !$0.isPrintable || $0.properties.isDefaultIgnorableCodePoint
+                },
+                "a space at its beginning or end": ends.contains(where: \.properties.isWhitespace),
+                "a quote at its beginning or end": ends.contains(where: \.properties.isQuotationMark),
+                "a variable that was not expanded": zip(raw, raw.dropFirst()).contains {
+                    $0 == "$" && ($1.isLetter || "{(_".contains($1))
+                },
+                "a character that a shell would remove": raw.contains("`") || raw.contains(" ;") || raw.hasSuffix(";")
+                    || raw.hasSuffix("\\"),
+            ] as KeyValuePairs
+        guard let problem = problems.first(where: \.value)?.key else { return bytes }
+        throw SettingError(
+            "\(source) has \(problem), which would become a part of every key. Remove it; if running clients have it too, stop them first, because their keys differ"
+        )
+    }
 
     package func number(in range: ClosedRange<Int>) throws(SettingError) -> Int {
         guard let number = Int(text), range.contains(number) else {
@@ -43,5 +72,26 @@ package struct SettingText: Sendable {
             )
         }
         return time
+    }
+}
+
+extension ArraySlice<UInt8> {
+    /// The bytes without a byte order mark, and without the spaces, tabs and line ends around them.
+    package var trimmed: Self {
+        let rest = trimmingPrefix("\u{feff}".utf8).drop { $0 <= 0x20 }
+        return rest.lastIndex { $0 > 0x20 }.map { rest[...$0] } ?? rest
+    }
+
+    /// The bytes without one pair of quotes around them.
+    var unquoted: Self {
+        count > 1 && first == last && #""'"#.utf8.contains(self[startIndex]) ? dropFirst().dropLast() : self
+    }
+
+    /// Whether a `#` follows white space or the closing quote.
+    var hasComment: Bool {
+        let quote = prefix(1).filter(#""'"#.utf8.contains)
+        return zip(dropFirst(quote.count), dropFirst(quote.count + 1)).contains {
+            $1 == UInt8(ascii: "#") && ($0 <= 0x20 || quote.contains($0))
+        }
     }
 }

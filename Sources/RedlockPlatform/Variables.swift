@@ -25,56 +25,53 @@ package struct Variables {
     package init(
         file path: String? = nil, known: Set<String>, environment: @escaping (String) -> [UInt8]? = Self.ofProcess
     ) throws(SettingError) {
-        let givenPath = path ?? environment(Self.fileVariable).map { String(decoding: $0, as: UTF8.self) }
+        let givenPath = path ?? environment(Self.fileVariable).map { SettingText($0, source: Self.fileVariable).text }
         let path = givenPath ?? Self.usualFile
         self.environment = environment
         fileName = path.withoutCredentials
-        try readFile(path, isNeeded: givenPath != nil)
+        if unsafe givenPath != nil || access(path, F_OK) == 0 || errno != ENOENT { try readFile(path) }
         if let unknown = file.keys.sorted().first(where: { !known.contains($0) }) {
             throw SettingError(
                 "\(unknown) in \(fileName) is not a known setting; expected \(known.sorted().alternatives)")
         }
     }
 
-    private mutating func readFile(_ path: String, isNeeded: Bool) throws(SettingError) {
-        let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-        guard descriptor >= 0 else {
-            guard isNeeded || errno != ENOENT else { return }
-            throw SettingError("\(fileName): \(describeError(errno))")
+    private mutating func readFile(_ path: String) throws(SettingError) {
+        let content: ArraySlice<UInt8>
+        do { content = try Files.bytes(of: path, limit: Self.limitBytes).savedText() } catch {
+            throw SettingError("\(fileName) \(error)")
         }
-        defer { close(descriptor) }
+        let lines = content.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        for (index, line) in lines.enumerated() { try add(line.trimmed, position: "line \(index + 1) of \(fileName)") }
         var status = stat()
-        var bytes = [UInt8](repeating: 0, count: Self.limitBytes + 1)
-        let count = unsafe read(descriptor, &bytes, bytes.count)
-        guard unsafe fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
-            (0...Self.limitBytes).contains(count)
-        else {
-            throw SettingError("\(fileName) must be a file of at most \(Self.limitBytes) bytes")
-        }
-        for (index, line) in bytes[..<count].split(separator: 0x0a, omittingEmptySubsequences: false).enumerated() {
-            try add(line.drop { $0 <= 0x20 }, position: "line \(index + 1) of \(fileName)")
-        }
-        isFilePublic = status.st_mode & S_IROTH != 0
+        isFilePublic = unsafe stat(path, &status) == 0 && status.st_mode & S_IROTH != 0
     }
 
+    /// Reads one line. No error quotes it, because it may contain a password.
     private mutating func add(_ line: ArraySlice<UInt8>, position: String) throws(SettingError) {
+        func error(_ problem: String) -> SettingError { SettingError("\(position) \(problem)") }
+        guard !line.contains(UInt8(ascii: "\r")) else {
+            throw error("has a carriage return in it; save the file with LF or CR LF line ends")
+        }
         guard let first = line.first, first != UInt8(ascii: "#") else { return }
-        let parts = line.split(separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
-        // The line may contain a password, so the error message does not quote it.
-        guard parts.count == 2, parts[0].allSatisfy({ (0x41...0x5a).contains($0) || $0 == UInt8(ascii: "_") }) else {
-            throw SettingError("\(position) must have the form NAME=value, as in REDLOCK_NODES=redis://a,redis://b")
+        let parts = line.trimmingPrefix("export ".utf8).split(
+            separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
+        let name = String(decoding: parts[0].trimmed, as: UTF8.self)
+        guard parts.count == 2, name.allSatisfy({ ("A"..."Z").contains($0) || $0 == "_" }) else {
+            throw error(
+                "must have the form NAME=value, with the name in capitals and the value on one line, as in REDLOCK_NODES=redis://a,redis://b"
+            )
         }
-        // Reject a comment after the value. Otherwise the comment would become part of the value, and could silently
-        // change a setting such as the key prefix.
-        guard parts[1].firstRange(of: " #".utf8) == nil else {
-            throw SettingError("\(position) has a comment after its value; move the comment to its own line")
+        guard !parts[1].hasComment else {
+            throw error("has a comment after its value; move the comment to its own line")
         }
-        var value = parts[1]
-        while let last = value.last, last <= 0x20 { value.removeLast() }
-        if value.count > 1, let quote = value.first, value.last == quote, "\"'".utf8.contains(quote) {
-            value = value.dropFirst().dropLast()
+        // Earlier releases refused `NAME = value`, so no key prefix depends on its second space.
+        let value = Array((parts[0] != parts[0].trimmed ? parts[1].trimmed : parts[1]).unquoted)
+        // A shell would use the last line. But the reader may expect the lines to add up, as --node does.
+        guard file[name, default: value] == value else {
+            throw error("sets \(name) again; keep one line. A list has commas")
         }
-        file[String(decoding: parts[0], as: UTF8.self)] = Array(value)
+        file[name] = value
     }
 
     /// The variable's value from the environment, or else from the file; nil if the variable is unset or empty.

@@ -144,8 +144,15 @@ extension NodeError {
         }
     }
 
-    private init(errorReply text: String) {
+    private init(errorReply reply: String) {
+        // Before Redis 7, an error inside a script arrives as `ERR Error running script …: -READONLY …`.
+        let inner = reply.hasPrefix("ERR Error running script") ? reply.firstRange(of: ": -") : nil
+        let text = inner.map { String(reply[$0.upperBound...]) } ?? reply
         switch text.prefix(while: { $0 != " " }) {
+        // If EVALSHA is denied or renamed, the script is sent again with its source.
+        case "NOPERM" where text.contains("evalsha"),
+            "ERR" where text.hasPrefix("ERR unknown") && text.contains("EVALSHA"):
+            self.init(.unknownScript, text)
         case "NOPERM": self.init(.denied, text)
         case "ERR" where text.hasPrefix("ERR unknown"): self.init(.denied, text)
         case "READONLY": self.init(.replica, text)

@@ -14,6 +14,8 @@ final class RedisServerConnection {
         var infoReplies: [Reply] = []
         /// The first error reply, which may explain why the server then closes the connection.
         var firstError: String?
+        /// What the ``CommandTrial`` has found.
+        var problem: (reason: String, kind: Outage)?
     }
 
     let address: NodeAddress
@@ -34,6 +36,7 @@ final class RedisServerConnection {
     private let markerRead: [UInt8]?
     /// Whether this is a subscription connection.
     private let isListener: Bool
+    private let triesCommands: Bool
     /// The state of the handshake; nil once the handshake is complete and the connection accepts commands.
     private var opening: Opening? = Opening()
     /// An empty array whose storage is reused for the next answers, to avoid allocations.
@@ -41,7 +44,7 @@ final class RedisServerConnection {
 
     init(
         to address: NodeAddress, keys: KeySpace, by connectors: Connectors, order: AddressOrder,
-        identity: ClientIdentity, checksMarker: Bool = false,
+        identity: ClientIdentity, checksMarker: Bool = false, triesCommands: Bool = false,
         addressOfMember: ((NodeAddress.Endpoint) -> NodeAddress)? = nil, isListener: Bool = false,
         onFailedBatch: @escaping () -> Void = {},
         handler: @escaping (ConnectionEvent) -> Void
@@ -51,6 +54,7 @@ final class RedisServerConnection {
         self.connectors = connectors
         self.identity = identity
         self.isListener = isListener
+        self.triesCommands = triesCommands
         self.onFailedBatch = onFailedBatch
         self.handler = handler
         formatter = CommandFormatter(label: identity.label, keys: keys)
@@ -64,13 +68,14 @@ final class RedisServerConnection {
     }
 
     /// Connects, and sends the whole handshake in one write, so that it takes one round trip. The handshake consists of
-    /// AUTH, SELECT, PING, the client's name and the queries for the server info. PING is needed to show that the
+    /// AUTH, SELECT, PING, the client's name, the ``CommandTrial`` and the queries for the server info. PING is needed to show that the
     /// server is alive, because the kernel accepts connections even while the server process is suspended.
     func open() {
         // Send PING before the server info queries. If the server rejects all commands, the reply to PING says why.
         var commands = address.sessionCommands + [["PING"]]
         if let name = identity.connectionName { commands.append(["CLIENT", "SETNAME", name]) }
-        askInHandshake(commands.map { $0.words } + ServerInfoReader.probe(markerKey: keys.marker))
+        let trial = triesCommands ? [CommandTrial.command(in: keys)] : []
+        askInHandshake(commands.map { $0.words } + trial + ServerInfoReader.probe(markerKey: keys.marker))
         redirects?.onReplies = { [self] in receive(from: $0) }
         socket.open(
             onReplies: { [self] reader throws(ReplyReader.ProtocolError) in
@@ -135,8 +140,11 @@ final class RedisServerConnection {
 
 extension RedisServerConnection {
     private func askInHandshake(_ commands: [[[UInt8]]]) {
-        for command in commands { write(formatter.format(command)) }
-        opening?.unanswered = commands.map { String(decoding: $0[0], as: UTF8.self) }[...]
+        for command in commands {
+            let name = String(decoding: command[0], as: UTF8.self)
+            write(formatter.format(command), mayFollow: name == "GET")
+            opening?.unanswered.append(name)
+        }
         flush()
     }
 
@@ -146,7 +154,15 @@ extension RedisServerConnection {
                 "protocol error: reply exceeds \(ReplyReader.maximumReplyBytes) bytes", kind: .turnedAway)
         }
         guard let command = opening?.unanswered.popFirst() else { return }
-        if case .error(let text) = reply { readError(text, to: command) }
+        switch (command, reply) {
+        case ("EVAL", _):
+            opening?.problem = CommandTrial.problem(in: reply)
+            if opening?.problem != nil { askInHandshake([CommandTrial.write(in: keys)]) }
+        case ("SET", .null): if let problem = opening?.problem { socket.end(problem.reason, kind: problem.kind) }
+        case ("SET", _): break
+        case (_, .error(let text)): readError(text, to: command)
+        default: break
+        }
         if ["INFO", "TIME", "GET"].contains(command) { opening?.infoReplies.append(reply) }
         guard !socket.isClosed, let opening, opening.unanswered.isEmpty else { return }
         // Every client must detect a cluster, because key names get a hash tag there. If INFO is denied, detect the

@@ -23,6 +23,7 @@ package final class RedisTransport: Transport {
     private let keys: KeySpace
     private let purpose: Purpose
     private let checksMarker: Bool
+    private let triesCommands: Bool
     private var sendBuffer: SendBuffer
     private var scripts = ScriptCache()
     /// The nodes that are clusters. Their keys may need a hash tag, so their commands are encoded separately instead of
@@ -33,12 +34,16 @@ package final class RedisTransport: Transport {
 
     /// Creates the transport, with one node per address. Does not connect yet.
     ///
-    /// - Parameter checksMarker: Whether to verify answers with a ``MarkerCheck``, which detects `FLUSHALL`.
+    /// - Parameters:
+    ///   - checksMarker: Whether to verify answers with a ``MarkerCheck``, which detects `FLUSHALL`.
+    ///   - triesCommands: Whether each handshake has a ``CommandTrial``.
     package init(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
-        keys: KeySpace = KeySpace(), for purpose: Purpose = .locks, checksMarker: Bool = false
+        keys: KeySpace = KeySpace(), for purpose: Purpose = .locks, checksMarker: Bool = false,
+        triesCommands: Bool = false
     ) {
         self.checksMarker = checksMarker
+        self.triesCommands = triesCommands
         self.identity = identity
         self.keys = keys
         self.purpose = purpose
@@ -70,7 +75,7 @@ package final class RedisTransport: Transport {
             [self] server, keys, handler in
             RedisServerConnection(
                 to: signingIn(server, as: node), keys: keys, by: known.connectors, order: known.addressOrder,
-                identity: identity, checksMarker: checksMarker,
+                identity: identity, checksMarker: checksMarker, triesCommands: triesCommands,
                 addressOfMember: { [self] endpoint in
                     nodes[node].address.server(
                         endpoint, hostName: known.members.first { $0.endpoint == endpoint }?.hostName)

@@ -44,6 +44,11 @@ package enum ServerInfoReader {
         guard info.mode != "sentinel" else {
             return .unfit("this is a Sentinel; write redis+sentinel://HOST:PORT/NAME")
         }
+        if let major = info["redis_version"].flatMap({ Int($0.prefix(while: \.isNumber)) }),
+            major < CommandTrial.oldestRedis
+        {
+            return .unfit("this is Redis \(major); upgrade it to Redis \(CommandTrial.oldestRedis) or later")
+        }
         var serverInfo = ServerInfo()
         for (command, reply) in zip(["INFO", "INFO", "TIME", "GET of the data-loss marker"], replies) {
             guard case .error(let text) = reply else { continue }

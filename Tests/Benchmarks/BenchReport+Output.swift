@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockJSON
 
 // The report of the bench, as text and as JSON.
 
@@ -119,7 +120,7 @@ extension BenchReport {
     static let schemaVersion = 2
 
     var json: String {
-        var object = JSONObject()
+        var object = JSON()
         object.add("schema", value: Self.schema)
         object.add("version", value: Self.schemaVersion)
         object.add("redlock", value: version)
@@ -130,7 +131,7 @@ extension BenchReport {
         object.add("loads", values: rows.map(\.json))
         object.add("contended", values: contended.map(\.json))
         if let shards {
-            var figures = JSONObject()
+            var figures = JSON()
             figures.add("least_share", value: shards.shares.min() ?? 0)
             figures.add("largest_share", value: shards.shares.max() ?? 0)
             figures.add("cycle_p50_us", value: shards.cycle)
@@ -140,7 +141,7 @@ extension BenchReport {
             object.add("shards", value: figures)
         }
         if let memory {
-            var figures = JSONObject()
+            var figures = JSON()
             figures.add("count", value: memory.count)
             figures.add("bytes_per_lease", value: memory.bytesPerLease)
             figures.add("bytes_per_waiter", value: memory.bytesPerWaiter)
@@ -154,8 +155,8 @@ extension BenchReport {
 }
 
 extension Reclaiming.Result {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
+    fileprivate var json: JSON {
+        var object = JSON()
         object.add("count", value: count)
         object.add("reclaimed", value: reclaimed)
         object.add("seconds", value: seconds)
@@ -164,8 +165,8 @@ extension Reclaiming.Result {
 }
 
 extension BenchReport.Row {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
+    fileprivate var json: JSON {
+        var object = JSON()
         object.add("case", value: benchCase.rawValue)
         object.add("callers", value: callers)
         object.add("library", value: library.json)
@@ -181,8 +182,8 @@ extension BenchReport.Row {
 }
 
 extension BenchReport.Ratios {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
+    fileprivate var json: JSON {
+        var object = JSON()
         object.add("p50", value: latency)
         object.add("acquire_p50", value: acquireLatency)
         object.add("cycles_per_second", value: throughput)
@@ -193,8 +194,8 @@ extension BenchReport.Ratios {
 }
 
 extension Figures {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
+    fileprivate var json: JSON {
+        var object = JSON()
         object.add("cycles", value: cycles)
         object.add("cycles_per_second", value: cyclesPerSecond)
         object.add("p50_us", value: median)
@@ -207,8 +208,8 @@ extension Figures {
 }
 
 extension BenchReport.Contended {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
+    fileprivate var json: JSON {
+        var object = JSON()
         object.add("contenders_in", value: figures.place.rawValue)
         object.add("contenders", value: figures.contenders)
         object.add("acquisitions", value: figures.acquisitions)

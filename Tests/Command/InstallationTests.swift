@@ -95,7 +95,7 @@ struct InstallationTests {
         _ = try await Programs.run(["ln", "-s"] + files.map { "\(buildFolder)/\($0)" } + [folder.path])
         let script = ["env", "DESTDIR=", "PREFIX=\(root)", TextFile.path(of: ".ci/packaging/install")]
         #expect(try await Programs.run(script + ["\(folder.path)/redlock"]).status == .exited(0))
-        #expect(Folder.names(in: "\(root)/bin") == [files[0]])
+        #expect(Files.names(in: "\(root)/bin") == [files[0]])
         #expect(try await Programs.run(script + ["--remove"]).status == .exited(0))
         #expect(try await Programs.run(["find", folder.path, "-type", "f"]).lines == [])
     }
@@ -126,9 +126,9 @@ struct InstallationTests {
             ("share/doc/redlock/docs/reference/command.md", "# "),
             ("share/doc/redlock/Sources/Redlock/Redlock.docc/Fencing.md", "# "),
         ] {
-            #expect(Folder.text(of: "\(root)/\(file)")?.hasPrefix(beginning) == true, "\(file)")
+            #expect(Files.text(of: "\(root)/\(file)")?.hasPrefix(beginning) == true, "\(file)")
         }
-        #expect(Folder.text(of: "\(root)/share/doc/redlock/LICENSE.hiredis")?.contains("in binary form") == true)
+        #expect(Files.text(of: "\(root)/share/doc/redlock/LICENSE.hiredis")?.contains("in binary form") == true)
         #expect(try await Programs.run(script + ["--remove"]).status == .exited(0))
         #expect(try await Programs.run(["find", folder.path, "!", "-type", "d"]).lines == [])
         // Without the command nobody knows which pages it had.

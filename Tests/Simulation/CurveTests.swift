@@ -1,4 +1,4 @@
-import RedlockHost
+import RedlockPlatform
 import RedlockTestSupport
 import Testing
 
@@ -54,7 +54,7 @@ struct CurveTests {
 
     @Test("The documentation has a limit for each curve")
     func documented() throws {
-        let page = try #require(Folder.text(of: repositoryRoot + "/docs/comparison.md"))
+        let page = try #require(Files.text(of: repositoryRoot + "/docs/comparison.md"))
         for curve in Curve.all { #expect(throws: Never.self) { try curve.limit(in: page) } }
     }
 }

@@ -122,7 +122,7 @@ struct DescriptionTests {
         try await simulator("\(run) --trace without")
         let steps = try ["with", "without"].map { name in
             try #require(simulator.folder.text(of: name)).split(separator: "\n").filter {
-                !$0.contains(#""kind": "fault"#)
+                !$0.contains(#""kind":"fault"#)
             }
         }
         #expect(steps[0] != steps[1])

@@ -1,4 +1,5 @@
 import RedlockHost
+import RedlockPlatform
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -20,7 +21,7 @@ struct ExperimentTests {
         let links = try #require(simulator.folder.text(of: "out/index.html")).matches(of: /(?:href|src)="(.*?)"/).map {
             String($0.1)
         }
-        #expect((links + ["index.html"]).sorted() == Folder.names(in: simulator.folder.path + "/out"))
+        #expect((links + ["index.html"]).sorted() == Files.names(in: simulator.folder.path + "/out"))
         #expect(links.filter { $0.hasPrefix("timeline") } == ["timeline-1.html", "timeline-3.html"])
 
         let chart = try #require(simulator.folder.text(of: "out/runs_with_overlap.svg"))
@@ -55,7 +56,7 @@ struct ExperimentTests {
 
     @Test(
         "of the documentation can be run", .slowInCI("plays every experiment"),
-        arguments: Folder.names(in: examples)!.filter { $0.hasSuffix(".sim") })
+        arguments: Files.names(in: examples)!.filter { $0.hasSuffix(".sim") })
     func documented(name: String) async throws {
         let duration = name == "overload.sim" ? "1s" : "16s"
         let outcome = try await Simulator()(

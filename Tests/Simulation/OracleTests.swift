@@ -1,4 +1,5 @@
 import RedlockHost
+import RedlockPlatform
 import RedlockTestSupport
 import Testing
 
@@ -24,14 +25,14 @@ struct OracleTests {
     @Test("each mutant of the library has patches, and they fit its code")
     func patches() throws {
         let root = repositoryRoot
-        let patches = Patch.all(in: try #require(Folder.text(of: "\(root)/\(Patch.path)")))
+        let patches = Patch.all(in: try #require(Files.text(of: "\(root)/\(Patch.path)")))
         #expect(Set(patches.map(\.mutant)) == Set(Mutant.all.filter(\.isPatch).map(\.name)))
         let paths = try ChildProcess.run([
             "find", "\(root)/Sources/RedlockCore", "\(root)/Sources/RedlockJobs", "\(root)/Sources/RedlockNodeModel",
         ])
         .lines
         for (file, patches) in Dictionary(grouping: patches, by: \.file) {
-            let text = try #require(paths.first { $0.hasSuffix("/" + file) }.flatMap { Folder.text(of: $0) }, "\(file)")
+            let text = try #require(paths.first { $0.hasSuffix("/" + file) }.flatMap { Files.text(of: $0) }, "\(file)")
             _ = try Patch.apply(patches, to: text)
         }
     }

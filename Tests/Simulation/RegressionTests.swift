@@ -1,4 +1,4 @@
-import RedlockHost
+import RedlockPlatform
 import RedlockSimulation
 import RedlockTestSupport
 import Testing
@@ -10,7 +10,7 @@ struct RegressionTests {
     func explained() throws {
         let verdicts = ["held", "outside-guarantee"]
         for path in Scenario.regressions {
-            let text = try #require(Folder.text(of: path))
+            let text = try #require(Files.text(of: path))
             let expectsMore = RunDescription.lines(in: text).contains { line in
                 line.name == "expect" && !verdicts.contains(line.value)
             }

@@ -1,4 +1,4 @@
-import RedlockHost
+import RedlockPlatform
 import RedlockSimulation
 import RedlockTestSupport
 import Testing
@@ -9,7 +9,7 @@ extension Scenario {
     private static let root = repositoryRoot + "/Simulation"
 
     private static func files(in folder: String) -> [(name: String, path: String)] {
-        (Folder.names(in: folder) ?? []).flatMap {
+        (Files.names(in: folder) ?? []).flatMap {
             $0.hasSuffix(".sim") ? [(String($0.dropLast(4)), "\(folder)/\($0)")] : files(in: "\(folder)/\($0)")
         }
     }
@@ -23,7 +23,7 @@ extension Scenario {
 
     /// - Parameter name: Of a scenario, or a path.
     init(named name: String) throws {
-        try self.init(name, description: RunDescription(text: #require(Folder.text(of: Self.path(of: name)))))
+        try self.init(name, description: RunDescription(text: #require(Files.text(of: Self.path(of: name)))))
     }
 
     /// How an outcome differs from the expected one; empty if it does not.

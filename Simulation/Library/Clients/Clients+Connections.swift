@@ -83,7 +83,7 @@ extension Clients {
             }
             network.connections[index].toClient.blockedSince = -1
             if network.connections[index].isClosedByClient {
-                return network.connections[index].toClient.messages.removeAll()
+                return network.connections[index].toClient.messages.truncate(to: 0)
             }
             // The kernel keeps the message until the process runs.
             if processes[client].pauses > 0 { return }

@@ -14,7 +14,8 @@ extension Cluster {
         var begins = now
         var count = 0
         var rows: [Int] = []
-        for next in network.connections[index].toNode.messages.waiting {
+        let messages = network.connections[index].toNode.messages
+        for next in (0..<messages.count).lazy.map({ messages[$0] }) {
             guard next.arrival <= now, case .command(let command, _) = next.message else { break }
             count += 1
             if command.verb != nil { rows.append(SimulatedNode.resource(of: command)) }

@@ -42,7 +42,7 @@ struct Connection: Sendable {
             var message: Message
         }
 
-        var messages = Fifo<Packet>()
+        var messages = Deque<Packet>()
         /// The latest arrival so far. No message overtakes an earlier one.
         var lastArrival: Int64 = 0
         /// Whether an event is scheduled for the oldest message.
@@ -55,8 +55,8 @@ struct Connection: Sendable {
             messages.append(Packet(arrival: lastArrival, message: message))
         }
 
-        /// When the oldest message arrives; nil if there is none. It does not copy the message.
-        var nextArrival: Int64? { messages.first(\.arrival) }
+        /// When the oldest message arrives; nil if there is none.
+        var nextArrival: Int64? { messages.first?.arrival }
 
         /// Notes that the network drops the oldest message, if it is not known yet.
         mutating func block(at time: Int64) {

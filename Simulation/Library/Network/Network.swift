@@ -141,7 +141,7 @@ extension Network {
     /// Closes the node's end. Its kernel reports this to the client.
     mutating func closeByNode(_ index: Int, reason: String, timeline: inout Timeline) {
         connections[index].isClosedByNode = true
-        connections[index].toNode.messages.removeAll()
+        connections[index].toNode.messages.truncate(to: 0)
         if connections[index].isClosedByClient { return free(index) }
         send(.closed(reason), over: index, timeline: &timeline)
     }

@@ -1,3 +1,5 @@
+import RedlockJSON
+
 /// The CSS and JavaScript that draw the timeline of a ``RunReport`` in a browser.
 enum TimelineScript {
     static let style = """

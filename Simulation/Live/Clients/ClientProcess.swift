@@ -1,5 +1,4 @@
 internal import Redlock
-internal import RedlockHost
 internal import RedlockJSON
 internal import RedlockPlatform
 internal import RedlockServers
@@ -17,7 +16,7 @@ package enum ClientProcess {
     package static func run(_ text: String) async throws {
         guard let json = try? JSON(parsing: text), case .array(let urls)? = json["nodes"],
             case .number(let client)? = json["client"], case .number(let epoch)? = json["epoch"],
-            case .string(let path)? = json["description"], let description = Folder.text(of: path)
+            case .string(let path)? = json["description"], let description = Files.text(of: path)
         else { throw BadConfiguration() }
         let schedule = try RunDescription(text: description).plan()
         let options = schedule.options.asSeen(by: Int(client))

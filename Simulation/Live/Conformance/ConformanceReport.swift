@@ -43,7 +43,7 @@ package struct ConformanceReport: Sendable {
 
     /// index.html, results.json, and a timeline for each rule that was run.
     package var files: [(name: String, text: String)] {
-        [("index.html", index), ("results.json", json.pretty)]
+        [("index.html", index), ("results.json", json.text + "\n")]
             + entries.compactMap { entry in timeline(of: entry).map { (entry.rule.pageName, $0) } }
     }
 

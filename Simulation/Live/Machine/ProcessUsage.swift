@@ -1,4 +1,3 @@
-internal import RedlockHost
 internal import RedlockPlatform
 
 /// The number of open file descriptors and the resident memory of a process.
@@ -10,9 +9,9 @@ struct ProcessUsage: Sendable {
     /// Nil if the process does not exist or may not be inspected.
     init?(_ id: pid_t) {
         self.id = id
-        guard let names = Folder.names(in: "/proc/\(id)/fd") else { return nil }
+        guard let names = Files.names(in: "/proc/\(id)/fd") else { return nil }
         descriptors = names.count
-        let words = Folder.text(of: "/proc/\(id)/statm")?.split(separator: " ") ?? []
+        let words = Files.text(of: "/proc/\(id)/statm")?.split(separator: " ") ?? []
         guard words.count > 1, let pages = Int64(words[1]) else { return nil }
         residentBytes = pages * Int64(sysconf(Int32(_SC_PAGESIZE)))
     }

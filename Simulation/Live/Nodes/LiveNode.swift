@@ -157,7 +157,7 @@ final class LiveNode: @unchecked Sendable {
     private func loseWhatWasNotSynced() {
         guard persistence == .aofAlways || persistence == .aofEverySecond, let clock else { return }
         for directory in [folder, folder + "/appendonlydir"] {
-            for name in Folder.names(in: directory) ?? [] where name.hasSuffix(".aof") {
+            for name in Files.names(in: directory) ?? [] where name.hasSuffix(".aof") {
                 var status = stat()
                 let path = directory + "/" + name
                 guard unsafe stat(path, &status) == 0 else { continue }
@@ -336,7 +336,7 @@ final class LiveNode: @unchecked Sendable {
     static func lastLogLine(in folder: String) -> String {
         var last = ""
         for index in 0..<15 {
-            let lines = Folder.text(of: "\(folder)/node\(index)/log")?.split(separator: "\n") ?? []
+            let lines = Files.text(of: "\(folder)/node\(index)/log")?.split(separator: "\n") ?? []
             if let line = lines.last(where: { $0.contains(" # ") && !$0.contains("WARNING") }) { last = ": \(line)" }
         }
         return last

@@ -1,5 +1,4 @@
 internal import RedlockAdmin
-internal import RedlockHost
 internal import RedlockIO
 internal import RedlockPlatform
 internal import RedlockRedis
@@ -133,9 +132,7 @@ extension LiveRun {
         var needed = schedule
         needed.faults.removeAll { $0.kind != .killClient }
         let path = "\(folder)/run.sim"
-        guard let file = unsafe fopen(path, "we"), unsafe fputs(needed.text, file) >= 0, unsafe fclose(file) == 0 else {
-            throw LiveError("cannot write \(path): \(describeError(errno))")
-        }
+        do { try Files.write(needed.text, to: path) } catch { throw LiveError("cannot write \(path): \(error)") }
         return path
     }
 

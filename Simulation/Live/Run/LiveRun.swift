@@ -1,5 +1,4 @@
 internal import Dispatch
-internal import RedlockHost
 internal import RedlockIO
 internal import RedlockPlatform
 internal import RedlockServers
@@ -86,9 +85,9 @@ package final class LiveRun {
         guard !setup.usesTLS || TLSSettings.isSupported else {
             throw LiveError("this build has no TLS; build with the package trait TLS (swift build --traits TLS)")
         }
-        guard let path = Folder.makeTemporary("redlock-live") else {
+        guard let path = Files.makeTemporaryFolder("redlock-live") else {
             throw LiveError(
-                "cannot create a temporary folder in \(Folder.temporary); set TMPDIR to a writable folder")
+                "cannot create a temporary folder in \(Files.temporaryFolder); set TMPDIR to a writable folder")
         }
         folder = path
         reaper = try Reaper(folder: folder)

@@ -84,7 +84,7 @@ package final class EtcdServer: LocalServer {
     package func ask(_ path: String, request: JSON, token: String? = nil) throws -> JSON {
         let headers = token.map { ["--header", "Authorization: \($0)"] } ?? []
         let output = try ServerProcess.run(
-            ["curl", "--silent", "--insecure", "--max-time", "10", "--data", request.compact] + headers
+            ["curl", "--silent", "--insecure", "--max-time", "10", "--data", request.text] + headers
                 + ["\(scheme)://\(name)\(path)"])
         let answer = try JSON(parsing: output)
         guard answer["error"] == nil else { throw ServerProcess.Failure(description: output) }

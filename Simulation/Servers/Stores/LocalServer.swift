@@ -71,9 +71,7 @@ extension LocalSQLServer {
     func writeScript(_ statements: [String]) throws -> String {
         let path = "\(process.folder)/script.sql"
         let text = statements.map { $0 + ";\n" }.joined()
-        guard let file = unsafe fopen(path, "we"), unsafe fputs(text, file) >= 0, unsafe fclose(file) == 0 else {
-            throw ServerProcess.Failure(description: "cannot write \(path): \(describeError(errno))")
-        }
+        try Files.write(text, to: path)
         try ServerProcess.handOver(path)
         return path
     }

@@ -1,5 +1,4 @@
 #if PostgreSQL
-internal import RedlockHost
 internal import RedlockIO
 internal import RedlockPlatform
 internal import RedlockSQL
@@ -52,8 +51,16 @@ package final class PostgreSQLServer: LocalSQLServer {
 
     package static let programs = ["postgres", "initdb", "psql"].map(program)
 
+    /// Prefers a server in PATH to Debian's, which is not there.
     private static func program(_ name: String) -> String {
-        let versions = (Folder.names(in: "/usr/lib/postgresql") ?? []).compactMap { Int($0) }
+        func hasServer(_ folder: Substring) -> Bool {
+            ["postgres", "initdb", "psql"].allSatisfy { unsafe access("\(folder)/\($0)", X_OK) == 0 }
+        }
+        let folders = (environmentVariable("PATH") ?? "").split(separator: ":")
+        if let folder = folders.first(where: hasServer) {
+            return "\(folder)/\(name)"
+        }
+        let versions = (Files.names(in: "/usr/lib/postgresql") ?? []).compactMap { Int($0) }
         return versions.max().map { "/usr/lib/postgresql/\($0)/bin/\(name)" } ?? name
     }
 
@@ -73,7 +80,7 @@ package final class PostgreSQLServer: LocalSQLServer {
     /// The ID of the running server's System V shared memory segment, which ends the seventh line of its lock file.
     package func sharedMemoryID() throws -> Int32 {
         let file = "\(data)/postmaster.pid"
-        let line = Folder.text(of: file)?.split(separator: "\n", omittingEmptySubsequences: false).dropFirst(6).first
+        let line = Files.text(of: file)?.split(separator: "\n", omittingEmptySubsequences: false).dropFirst(6).first
         guard let id = line?.split(separator: " ").last.flatMap({ Int32($0) }) else {
             throw ServerProcess.Failure(description: "\(file) names no shared memory segment")
         }

@@ -29,7 +29,7 @@ package final class ServerProcess: Sendable {
 
     package init() throws {
         port = try FreePorts.next()
-        guard let folder = Folder.makeTemporary("redlock-store") else {
+        guard let folder = Files.makeTemporaryFolder("redlock-store") else {
             throw Failure(description: "cannot create a temporary folder")
         }
         self.folder = folder
@@ -84,7 +84,7 @@ package final class ServerProcess: Sendable {
             }
             usleep(10_000)
         }
-        throw Failure(description: "\(command[0]) does not answer: \(Folder.text(of: "\(folder)/log") ?? "no log")")
+        throw Failure(description: "\(command[0]) does not answer: \(Files.text(of: "\(folder)/log") ?? "no log")")
     }
 
     package var hasEnded: Bool {
@@ -104,7 +104,7 @@ package final class ServerProcess: Sendable {
     }
 
     private static func children(of id: pid_t) -> [pid_t] {
-        (Folder.text(of: "/proc/\(id)/task/\(id)/children") ?? "").split(separator: " ").compactMap { pid_t($0) }
+        (Files.text(of: "/proc/\(id)/task/\(id)/children") ?? "").split(separator: " ").compactMap { pid_t($0) }
     }
 
     /// Stops the server and all its children by SIGSTOP. Until the signal has reached each of their threads, they may
@@ -113,11 +113,11 @@ package final class ServerProcess: Sendable {
         signalAll(SIGSTOP)
         guard let server = process.withLock({ $0?.id }) else { return }
         let threads = ([server] + Self.children(of: server)).flatMap { id in
-            (Folder.names(in: "/proc/\(id)/task") ?? []).map { "/proc/\(id)/task/\($0)/stat" }
+            (Files.names(in: "/proc/\(id)/task") ?? []).map { "/proc/\(id)/task/\($0)/stat" }
         }
         // The state follows the name, which may contain spaces and parentheses. A thread without a state has ended.
         func isStopped(_ thread: String) -> Bool {
-            Folder.text(of: thread)?.split(separator: ")").last?.hasPrefix(" T") ?? true
+            Files.text(of: thread)?.split(separator: ")").last?.hasPrefix(" T") ?? true
         }
         var triesLeft = 1_000
         while triesLeft > 0, !threads.allSatisfy(isStopped) {

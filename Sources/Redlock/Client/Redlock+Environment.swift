@@ -68,7 +68,7 @@ extension Redlock.Configuration {
     /// Applies the settings that `given` returns, except the node list. A missing TLS setting is reset to nil. Any
     /// other missing setting keeps its current value.
     package mutating func apply(_ given: (SharedSetting) -> SettingText?) throws(SettingError) {
-        keyPrefixBytes = given(.keyPrefix)?.bytes ?? keyPrefixBytes
+        keyPrefixBytes = try given(.keyPrefix)?.keyPrefix() ?? keyPrefixBytes
         partitions = try given(.partitions)?.number(in: Partition.counts) ?? partitions
         ttl = try given(.ttl)?.time(in: Self.ttlLimits) ?? ttl
         quarantine = try given(.quarantine)?.quarantine() ?? quarantine

@@ -1,3 +1,4 @@
+internal import RedlockCore
 internal import RedlockIO
 
 extension Redlock {
@@ -77,6 +78,12 @@ private enum NodeListSyntax {
         of list: Substring.UTF8View, to nodes: inout [String], named name: String
     ) throws(RedlockError) {
         let parts = list.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
+        guard parts.count <= Limits.nodes * NodeAddress.mostMembers else {
+            throw RedlockError(
+                .invalidArgument,
+                "\(name) has \(parts.count) hosts; at most \(Limits.nodes) nodes are allowed, with at most \(NodeAddress.mostMembers) members each"
+            )
+        }
         let first = nodes.count
         for part in parts {
             let lines = part.split { lineSeparators.contains($0) }

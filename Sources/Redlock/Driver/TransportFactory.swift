@@ -34,7 +34,7 @@ package enum TransportFactory {
         let transport = make(
             to: addresses, loop: loop, identity: configuration.holder.identity, keys: keys,
             nodeTimeout: Nanoseconds(configuration.nodeTimeout), for: configuration.isReadOnly ? .reading : .locks,
-            checksMarker: configuration.quarantine != .off)
+            checksMarker: configuration.quarantine != .off, triesCommands: !configuration.isReadOnly)
         let sources = addresses.map(configuration.source)
         return sources.contains { $0 != nil } ? CredentialRefresher(transport, sources: sources, loop: loop) : transport
     }
@@ -49,7 +49,7 @@ package enum TransportFactory {
     package static func make(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, keys: KeySpace = KeySpace(),
         nodeTimeout: Nanoseconds? = nil, for purpose: RedisTransport.Purpose = .locks,
-        checksMarker: Bool = false, isReadOnlyClient: Bool = false
+        checksMarker: Bool = false, triesCommands: Bool = false, isReadOnlyClient: Bool = false
     ) -> any Transport {
         func makeTransport(of store: Store) -> any Transport {
             switch store {
@@ -67,7 +67,7 @@ package enum TransportFactory {
             default:
                 return RedisTransport(
                     to: addresses, loop: loop, identity: identity, keys: keys, for: purpose,
-                    checksMarker: checksMarker)
+                    checksMarker: checksMarker, triesCommands: triesCommands)
             }
         }
         #if PostgreSQL || MySQL || Etcd

@@ -1,4 +1,5 @@
 package import RedlockJobs
+internal import RedlockPlatform
 
 extension Redlock {
     /// One run of a schedule, from ``Schedule/dueRun(on:)``. All processes derive the same run from the same due time.
@@ -24,12 +25,8 @@ extension Redlock {
 
         /// Formats milliseconds since 1970 as `2026-12-01T03:00Z`. Seconds are included only if they are not zero.
         package static func name(at milliseconds: Int64) -> String {
-            func twoDigits(_ number: Int64) -> String { (number < 10 ? "0" : "") + String(number) }
-            let seconds = milliseconds / 1_000
-            let date = CivilDate(days: seconds / 86_400)
-            let clock = [seconds / 3_600 % 24, seconds / 60 % 60] + (seconds % 60 == 0 ? [] : [seconds % 60])
-            return
-                "\(date.year)-\(twoDigits(date.month))-\(twoDigits(date.day))T\(clock.map(twoDigits).joined(separator: ":"))Z"
+            let text = utcText(secondsSince1970: milliseconds / 1_000)
+            return text.hasSuffix(":00Z") ? text.dropLast(4) + "Z" : text
         }
     }
 }

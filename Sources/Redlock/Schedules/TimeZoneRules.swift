@@ -35,9 +35,16 @@ package struct TimeZoneRules: Sendable {
         name = zone.isEmpty ? "UTC" : String(zone)
         let folder = environmentVariable("TZDIR") ?? "/usr/share/zoneinfo"
         if ["UTC", "Etc/UTC"].contains(name) || load(name.hasPrefix("/") ? name : "\(folder)/\(name)") { return }
-        // Reject an argument such as `UTC+2`. POSIX reads it as two hours behind UTC, but users expect two hours ahead.
-        let isMisleading = given != nil && ["UTC", "GMT"].contains(zone.prefix(3))
-        rule = isMisleading ? nil : TimeZoneRule(zone)
+        rule = TimeZoneRule(zone)
+        // POSIX reads `gmt+8` as eight hours behind UTC, and people as eight hours ahead. Only `TZ` keeps that meaning,
+        // and so does a rule with dates or angle brackets, which nobody types by mistake.
+        guard (rule?.offset(at: 0) ?? 0) == 0 || (given ?? cronZone) == nil || zone.contains(where: ",<".contains)
+        else {
+            throw RedlockError(
+                .invalidArgument,
+                "the time zone '\(name.excerpt())' is ambiguous, because POSIX reverses the sign of an offset; use a name such as Asia/Shanghai"
+            )
+        }
         guard rule != nil else {
             throw RedlockError(
                 .invalidArgument,
@@ -54,12 +61,7 @@ package struct TimeZoneRules: Sendable {
 
     /// Loads a zone file. Returns false if the file is missing or is not a valid zone file.
     private mutating func load(_ path: String) -> Bool {
-        let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-        guard descriptor >= 0 else { return false }
-        defer { close(descriptor) }
-        var bytes = [UInt8](repeating: 0, count: Self.fileBytes)
-        let count = unsafe read(descriptor, &bytes, Self.fileBytes)
-        var rest = bytes.prefix(max(count, 0))
+        guard var rest = try? Files.bytes(of: path, limit: Self.fileBytes)[...] else { return false }
         // The file contains the transitions twice: with 32-bit times, and then with 64-bit times. The last line is
         // the POSIX rule for later dates.
         guard Self.takeTransitions(from: &rest, timeBytes: 4) != nil,

@@ -74,7 +74,7 @@ enum BreakCommand {
     }
 
     private static func isConfirmed() async -> Bool {
-        let answer = await StandardLine.read()
+        let answer = String(decoding: await StandardLine.read(), as: UTF8.self)
         return ["y", "yes"].contains(answer.lowercased())
     }
 }

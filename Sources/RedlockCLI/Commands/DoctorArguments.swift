@@ -2,6 +2,7 @@ import Redlock
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
+import RedlockPlatform
 import RedlockRedis
 
 /// The arguments of `redlock doctor`.
@@ -33,7 +34,7 @@ struct DoctorArguments: Sendable {
             try arguments.time("time-limit", Self.timeoutLimits).map { Nanoseconds($0) } ?? .seconds(10)
             + expected.policy.slowDialAllowance
         let prefix = arguments.bytes("key-prefix")
-        expected.knowsPrefix = prefix != nil
+        expected.keyPrefix = prefix?.printable
         // Run the doctor's test commands on a random key, so that they cannot affect any client's lock.
         let key = Resource(bytes: (prefix ?? []) + "redlock-doctor-\(UInt32.random(in: 0 ... .max))".utf8)
         expected.key = key.description

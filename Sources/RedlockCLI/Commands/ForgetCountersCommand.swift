@@ -2,6 +2,7 @@ import Redlock
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
+import RedlockJSON
 import RedlockPlatform
 import RedlockRedis
 
@@ -116,7 +117,7 @@ extension CounterRemoval.Report {
     }
 
     fileprivate func json(_ node: String, isDry: Bool) -> String {
-        var object = JSONObject()
+        var object = JSON()
         object.add("schema", value: "redlock-forget-counters")
         object.add("version", value: 1)
         object.add("node", value: node)

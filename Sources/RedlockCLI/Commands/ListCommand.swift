@@ -2,6 +2,7 @@ import Redlock
 import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
+import RedlockJSON
 import RedlockJobs
 
 /// `redlock list`: lists the held locks, and the last outcome of each job.
@@ -27,12 +28,12 @@ enum ListCommand {
             let found = try await client.search(prefix, limit: limit, within: client.searchTime, for: .ownLocksAndJobs)
             let (count, unreadable) = try await show(found.names, by: client.redlock, asJSON: arguments.has("json"))
             for failure in found.failures { Console.complain("redlock list: \(failure)") }
-            let reason = unreadable ?? (found.isCut ? "there are too many keys" : nil)
+            let reason = unreadable ?? (found.isCut ? "there are too many keys; specify a prefix" : nil)
             guard reason != nil || !client.findsAll(on: found.searched) else {
                 if count == 0, Console.errorsAreWatched { explainEmptyList(of: client, under: prefix) }
                 return 0
             }
-            Console.complain("redlock list: locks may be missing" + (reason.map { ": \($0); specify a prefix" } ?? ""))
+            Console.complain("redlock list: locks may be missing" + (reason.map { ": \($0)" } ?? ""))
             return ExitCode.unavailable
         }
     }
@@ -86,7 +87,7 @@ enum ListCommand {
             object.add("job", value: job.json)
         case .failure(let error):
             text = (text ?? "'\(status.resource)' is not running") + "; \(error)"
-            var record = JSONObject()
+            var record = JSON()
             record.add("state", value: "unreadable")
             record.add("error", value: "\(error)")
             object.add("job", value: record)

@@ -3,6 +3,7 @@ import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
+import RedlockJSON
 import RedlockPlatform
 
 /// `redlock status`: reports who holds locks, and for how long.

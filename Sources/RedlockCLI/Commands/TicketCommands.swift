@@ -116,7 +116,11 @@ enum TicketCommands {
         guard let word = arguments.operands.first, arguments.operands.count == 1 else {
             throw UsageError("expected one ticket from `redlock acquire`, or - for standard input")
         }
-        let text = word == [UInt8(ascii: "-")] ? await StandardLine.read() : String(decoding: word, as: UTF8.self)
+        let given = word == [UInt8(ascii: "-")] ? await StandardLine.read() : word
+        let text: String
+        do { text = SettingText(Array(try given.savedText()), source: "the ticket").text } catch {
+            throw UsageError("the ticket \(error)")
+        }
         // The error message omits the input, because anyone who has a ticket can release the lock.
         guard let ticket = LeaseTicket(text) else {
             throw UsageError("invalid ticket; expected the output of `redlock acquire`")
@@ -169,14 +173,19 @@ enum TicketCommands {
 
 /// Reads lines from standard input. Avoids `readLine`, because a pending call to it would block `exit`.
 enum StandardLine {
+    /// Room for the longest ticket. The rest of a longer line is not read.
+    private static let limitBytes = 4_096
+
     /// Returns the next line, without the newline. The read runs on another thread, so that signals can still terminate
     /// the program.
-    static func read() async -> String { await Task.detached { readLineBlocking() }.value }
+    static func read() async -> [UInt8] { await Task.detached { readLineBlocking() }.value }
 
-    private static func readLineBlocking() -> String {
+    private static func readLineBlocking() -> [UInt8] {
         var byte: UInt8 = 0
         var line: [UInt8] = []
-        while unsafe RedlockPlatform.read(STDIN_FILENO, &byte, 1) == 1, byte != 0x0a { line.append(byte) }
-        return String(decoding: line, as: UTF8.self)
+        while line.count < limitBytes, unsafe RedlockPlatform.read(STDIN_FILENO, &byte, 1) == 1, byte != 0x0a {
+            line.append(byte)
+        }
+        return line
     }
 }

@@ -1,6 +1,7 @@
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
+import RedlockJSON
 import RedlockRedis
 
 // The JSON output of `redlock doctor`. Values that a node does not report are omitted.
@@ -12,13 +13,14 @@ extension Diagnosis {
     private static let schemaVersion = 1
 
     var json: String {
-        var object = JSONObject()
+        var object = JSON()
         object.add("schema", value: Self.schema)
         object.add("version", value: Self.schemaVersion)
         object.add("redlock", value: version)
-        object.add("time", value: LogClock.now)
+        object.add("time", value: WallClock.text)
         object.add("verdict", value: verdict.rawValue)
         object.add("exit_code", value: exitCode)
+        object.add("key_prefix", value: keyPrefix ?? "")
         object.add("quorum", value: quorum)
         object.add("voting", value: voting)
         object.add("tolerates", value: tolerates)
@@ -30,8 +32,8 @@ extension Diagnosis {
 }
 
 extension Finding {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
+    fileprivate var json: JSON {
+        var object = JSON()
         object.add("severity", value: severity.rawValue)
         object.add("code", value: code.rawValue)
         object.add("nodes", values: nodes)
@@ -44,8 +46,8 @@ extension Finding {
 }
 
 extension NodeReport {
-    fileprivate func json(votes: Bool) -> JSONObject {
-        var object = JSONObject()
+    fileprivate func json(votes: Bool) -> JSON {
+        var object = JSON()
         object.add("node", value: node)
         object.add("reachable", value: server != nil)
         object.add("votes", value: votes)
@@ -55,7 +57,7 @@ extension NodeReport {
 }
 
 extension ServerReport {
-    fileprivate func add(to object: inout JSONObject) {
+    fileprivate func add(to object: inout JSON) {
         object.add("round_trip_us", value: roundTrip.median.microseconds)
         object.add("longest_round_trip_us", value: roundTrip.longest.microseconds)
         object.add("server", value: version?.product)
@@ -82,13 +84,13 @@ extension ServerReport {
 }
 
 extension ServerReport.Security {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
+    fileprivate var json: JSON {
+        var object = JSON()
         object.add("protocol", value: peer.version)
         object.add("cipher", value: peer.cipher)
         object.add("names", value: peer.names)
         let chain = zip(peer.chain, timesLeft).map { certificate, left in
-            var object = JSONObject()
+            var object = JSON()
             object.add("subject", value: certificate.subject)
             object.add("seconds_left", value: Int(left.count / 1_000_000_000))
             return object

@@ -11,7 +11,8 @@ extension Diagnosis {
         let sections = Finding.Severity.allCases.compactMap { section($0) }
         let style: Console.Style = verdict == .fine ? .good : verdict == .noQuorum ? .bad : .warning
         let verdict = "\(Console.styled("\(self.verdict.rawValue.inWords):", style: style)) \(summary)."
-        return ([table] + securityTable + sections + [verdict]).joined(separator: "\n\n")
+        let prefix = keyPrefix.map { "key prefix: '\($0)'" } ?? "no key prefix"
+        return ([table] + securityTable + [prefix] + sections + [verdict]).joined(separator: "\n\n")
     }
 
     private var table: String {

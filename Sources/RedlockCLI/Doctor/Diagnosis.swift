@@ -10,6 +10,7 @@ struct Diagnosis: Sendable {
     }
 
     var reports: [NodeReport]
+    let keyPrefix: String?
     /// The findings about single nodes, in node order, followed by the findings about the nodes as a set.
     var findings: [Finding]
     /// The node indices of each node list. There is one list, or the old and the new list while nodes are being
@@ -24,6 +25,7 @@ struct Diagnosis: Sendable {
     /// - Parameter lists: The old and the new node list while nodes are being replaced. Empty at other times.
     init(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet] = []) {
         self.reports = reports
+        keyPrefix = expected.keyPrefix
         let all = NodeSet(first: reports.count)
         self.lists = lists.isEmpty ? [all] : lists
         needed = Quorum(nodes: reports.count, lists: self.lists)

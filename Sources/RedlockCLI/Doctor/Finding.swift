@@ -78,8 +78,8 @@ struct Expectations: Sendable {
     var timeout = Nanoseconds.seconds(3)
     /// The key on which the permissions were tested, for display.
     var key = ""
-    /// Whether the operator specified the clients' key prefix. If so, ``key`` starts with that prefix.
-    var knowsPrefix = false
+    /// The clients' key prefix, for display; nil if the operator has specified none. ``key`` starts with it.
+    var keyPrefix: String?
 
     /// The maximum offset expected of an NTP-synchronized wall clock. The doctor warns about a larger offset.
     static let clockOffset = Nanoseconds.milliseconds(100)

@@ -25,11 +25,25 @@ extension NodeFindings {
                     seen: "this user is not allowed to \(uses(of: group))",
                     risk: loss, change: grant(group)))
         }
+        findings += missing.filter { $0.verdict == .disabled }.map { disabled($0.permission) }
         let restricted = missing.filter { $0.verdict == .otherNames }
         if !restricted.isEmpty {
             findings.append(otherNames(restricted.map { $0.permission }, expected: expected))
         }
         return findings
+    }
+
+    private static func disabled(_ permission: Permission) -> Finding {
+        let command = permission.trial[0]
+        let isNeeded = permission.need == .vote
+        return Finding(
+            isNeeded ? .problem : permission.need == .feature ? .warning : .note,
+            code: isNeeded ? .permissionsMissing : .permissionsWanted,
+            seen: "the server has no \(command), which clients use to \(permission.use)",
+            risk: isNeeded ? "The node cannot vote." : permission.loss,
+            change:
+                "Remove `rename-command \(command)` from redis.conf, or use a server or proxy that has the command.",
+            costsVote: isNeeded)
     }
 
     /// Reports a node that grants plain locks, but rejects the extra keys that fencing tokens need. Only the errors
@@ -57,7 +71,7 @@ extension NodeFindings {
     private static func otherNames(_ restricted: [Permission], expected: Expectations) -> Finding {
         guard restricted.contains(where: { $0.need == .vote }) else {
             let change =
-                expected.knowsPrefix
+                expected.keyPrefix != nil
                 ? "Grant access to the channels: `&redlock:PREFIX*`."
                 : "Grant access to the channels: `&redlock:*`. If your clients have a key prefix, pass it with --key-prefix."
             return Finding(
@@ -66,7 +80,7 @@ extension NodeFindings {
                 risk: Permission.unorderedWaiters, change: change)
         }
         let seen = "this user is not allowed to use the key '\(expected.key)'"
-        guard expected.knowsPrefix else {
+        guard expected.keyPrefix != nil else {
             return Finding(
                 .unknown, code: .otherNames, seen: "\(seen), a test name chosen by the doctor",
                 risk: "Access to your own lock names was not checked.",

@@ -60,7 +60,8 @@ struct Permission: Hashable, Sendable {
         Permission(
             "+eval", need: .vote, use: "send a new script", loss: failedVote, trial: ["EVAL", script, "1", key]),
         Permission(
-            "+evalsha", need: .vote, use: "run a script by its digest", loss: failedVote,
+            "+evalsha", need: .feature, use: "run a script by its digest",
+            loss: "Each renewal and release takes two round trips.",
             trial: ["EVALSHA", scriptDigest, "1", key]),
         Permission(
             "+@sortedset", need: .feature, use: "store wait queues, readers, permit holders and fencing counters",
@@ -111,8 +112,10 @@ struct Permission: Hashable, Sendable {
 /// The result of testing one permission on a node.
 enum PermissionVerdict: Hashable, Sendable {
     case granted
-    /// The user may not run the command, or the server does not support the command.
+    /// The user may not run the command.
     case missing
+    /// The server does not have the command, or it has been renamed.
+    case disabled
     /// The user may run the command, but not on this key or channel.
     case otherNames
 
@@ -133,7 +136,7 @@ enum PermissionVerdict: Hashable, Sendable {
             // keys used as arguments", and later versions "No permissions to access a key".
             self = text.contains("to access") ? .otherNames : .missing
         } else {
-            self = Self.refusals.contains(where: text.lowercased().contains) ? .missing : .granted
+            self = Self.refusals.contains(where: text.lowercased().contains) ? .disabled : .granted
         }
     }
 }

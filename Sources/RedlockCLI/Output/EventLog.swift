@@ -1,6 +1,7 @@
 import Redlock
 import RedlockAdmin
 import RedlockCommandSupport
+import RedlockJSON
 import RedlockJobs
 import RedlockPlatform
 
@@ -72,7 +73,7 @@ struct EventLog: Sendable {
             let isRepetition = event.attempt != 1 && (event.kind == .attempt || event.kind == .retry)
             if event.kind != .vote, !isRepetition { Console.complain("redlock: \(event)") }
         case .json:
-            var object = JSONObject(event: event.kind.rawValue)
+            var object = JSON(event: event.kind.rawValue)
             object.add("resource", value: event.resource?.jsonText)
             object.add("node", value: event.node)
             object.add("run", value: event.run)
@@ -134,14 +135,14 @@ struct EventLog: Sendable {
         }
     }
 
-    private func log(_ event: String, _ members: (inout JSONObject) -> Void) {
-        var object = JSONObject(event: event)
+    private func log(_ event: String, _ members: (inout JSON) -> Void) {
+        var object = JSON(event: event)
         members(&object)
         Console.complain(object.text)
     }
 
     /// Prints an event only with `--verbose` or `--json`.
-    private func note(_ text: String, event: String, _ members: (inout JSONObject) -> Void) {
+    private func note(_ text: String, event: String, _ members: (inout JSON) -> Void) {
         switch format {
         case .quiet: break
         case .text: Console.complain("redlock: \(text)")
@@ -300,7 +301,7 @@ extension EventLog {
             let line = "\(Console.styled("redlock:", style: .bad, on: .errors)) \(message)"
             return Console.complain(hint.isEmpty ? line : "\(line)\n  \(hint)", isLast: true)
         }
-        var object = JSONObject(event: "failed")
+        var object = JSON(event: "failed")
         object.add("code", value: code)
         object.add("message", value: message)
         if !hint.isEmpty { object.add("hint", value: hint) }
@@ -313,7 +314,7 @@ extension EventLog {
             return
                 "redlock: \(count) \(count == 1 ? "line was" : "lines were") dropped: standard error was not being read"
         }
-        var object = JSONObject(event: "linesDropped")
+        var object = JSON(event: "linesDropped")
         object.add("count", value: count)
         return object.text
     }
@@ -328,8 +329,8 @@ extension Resource {
 }
 
 extension NodeVote {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
+    fileprivate var json: JSON {
+        var object = JSON()
         object.add("node", value: node)
         object.add("vote", value: kind.rawValue)
         object.add("detail", value: detail)

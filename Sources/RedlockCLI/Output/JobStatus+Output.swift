@@ -1,13 +1,14 @@
 import Redlock
 import RedlockAdmin
 import RedlockCommandSupport
+import RedlockJSON
 import RedlockJobs
 
 // Formats the status of a job as text and as JSON. A nil status means that the resource has no job record.
 
 extension JobStatus? {
-    var json: JSONObject {
-        var object = JSONObject()
+    var json: JSON {
+        var object = JSON()
         object.add("state", value: map { $0.running == nil ? "idle" : "running" } ?? "no_record")
         object.add("running", value: self?.running?.json)
         object.add("interrupted", value: self?.interrupted?.json)
@@ -53,8 +54,8 @@ extension JobStatus.Attempt {
     /// The time since the attempt ended, measured with this machine's wall clock.
     var age: Duration { Redlock.Timestamp.now - startTime - (duration ?? .zero) }
 
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
+    fileprivate var json: JSON {
+        var object = JSON()
         object.add("run", value: run)
         object.add("attempt", value: number)
         object.add("last_allowed", value: isLastAllowed)

@@ -2,6 +2,8 @@ import Redlock
 import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
+import RedlockIO
+import RedlockJSON
 import RedlockPlatform
 
 // Formats the status of locks as text and as JSON.
@@ -57,11 +59,11 @@ extension LockStatus {
 
     /// The status as a JSON object. Later releases may add fields and states; `version` changes only if the meaning of
     /// a field changes.
-    var json: JSONObject {
-        var object = JSONObject()
+    var json: JSON {
+        var object = JSON()
         object.add("schema", value: "redlock-status")
         object.add("version", value: 1)
-        object.add("time", value: LogClock.now)
+        object.add("time", value: WallClock.text)
         object.add("resource", value: resource.jsonText)
         object.add("state", value: state.rawValue)
         object.add("exit_code", value: exitCode)
@@ -81,7 +83,7 @@ extension LockStatus {
         object.add(
             "nodes",
             values: nodes.map { node in
-                var object = JSONObject()
+                var object = JSON()
                 object.add("node", value: node.node)
                 node.owner?.add(to: &object)
                 object.add("remaining_us", value: node.remaining?.microseconds)
@@ -110,13 +112,13 @@ extension [LockStatus.Owner] {
 }
 
 extension LockStatus.Owner {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
+    fileprivate var json: JSON {
+        var object = JSON()
         add(to: &object)
         return object
     }
 
-    fileprivate func add(to object: inout JSONObject) {
+    fileprivate func add(to object: inout JSON) {
         object.add("owner_id", value: id)
         if !name.isEmpty { object.add("holder", value: name) }
         if isForeign { object.add("foreign", value: true) }
@@ -124,8 +126,8 @@ extension LockStatus.Owner {
 }
 
 extension LockStatus.Waiter {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
+    fileprivate var json: JSON {
+        var object = JSON()
         if !name.isEmpty { object.add("holder", value: name) }
         object.add("kind", value: kind.rawValue)
         return object

@@ -24,7 +24,7 @@ final class Descendants {
         var description: String { "\(id) (\(String(name).printable))" }
 
         fileprivate init?(_ process: some StringProtocol) {
-            guard let stat = Folder.text(of: "/proc/\(process)/stat"), let start = stat.firstIndex(of: "("),
+            guard let stat = Files.text(of: "/proc/\(process)/stat"), let start = stat.firstIndex(of: "("),
                 let end = stat.lastIndex(of: ")")
             else { return nil }
             // The indices are 1: state, 2: parent, 3: process group, 4: session, 18: number of threads. Add 2 to get
@@ -94,7 +94,7 @@ final class Descendants {
     /// Returns all processes in /proc. As a shortcut, returns an empty list if this program has no children.
     private static func all() -> [Member] {
         guard ChildProcess.hasAny else { return [] }
-        return (Folder.names(in: "/proc") ?? []).filter { Int($0) != nil }.compactMap { Member($0) }
+        return (Files.names(in: "/proc") ?? []).filter { Int($0) != nil }.compactMap { Member($0) }
     }
 
     /// Returns all processes except watchdogs, including those of nested runs. The children of a watchdog count as

@@ -1,4 +1,3 @@
-import RedlockHost
 import RedlockPlatform
 
 /// Decides whether `redlock run` can safely retry the command, given the file descriptors that the command inherits.
@@ -17,7 +16,7 @@ struct InheritedDescriptors: Sendable {
 
     /// Records the inherited descriptors. Must run before any connection is opened.
     init() {
-        let candidates = Folder.names(in: "/dev/fd")?.compactMap { Int32($0) } ?? Array(0..<Self.searchLimit)
+        let candidates = Files.names(in: "/dev/fd")?.compactMap { Int32($0) } ?? Array(0..<Self.searchLimit)
         numbers = candidates.sorted().filter { fcntl($0, F_GETFD) & FD_CLOEXEC == 0 }
         inputs = numbers.filter { ($0 == STDIN_FILENO || Self.isReadOnly($0)) && Self.mayCarryData($0) }
     }

@@ -1,4 +1,3 @@
-import RedlockHost
 import RedlockPlatform
 
 /// The standard output and error that the command inherits. A process that still writes to either is no daemon.
@@ -37,15 +36,13 @@ struct OutputStreams {
     private static func streams(of process: String) -> Set<Stream> {
         Set(
             descriptors.compactMap { descriptor in
-                let lines = Folder.text(of: "/proc/\(process)/fdinfo/\(descriptor)")?.split(separator: "\n")
+                let lines = Files.text(of: "/proc/\(process)/fdinfo/\(descriptor)")?.split(separator: "\n")
                 guard let flags = lines?.first(where: { $0.hasPrefix("flags:") }) else { return nil }
                 return Stream(path: path(of: descriptor, in: process), flags: flags)
             })
     }
 
     private static func path(of descriptor: Int32, in process: String) -> String {
-        var path = [CChar](repeating: 0, count: Int(PATH_MAX))
-        let length = unsafe readlink("/proc/\(process)/fd/\(descriptor)", &path, path.count)
-        return String(decoding: path.prefix(max(length, 0)).map(UInt8.init(bitPattern:)), as: UTF8.self)
+        Files.destination(ofLink: "/proc/\(process)/fd/\(descriptor)") ?? ""
     }
 }

@@ -14,14 +14,14 @@ extension Array {
 package struct Deque<Element> {
     private var ring: [Element?] = []
     private var head = 0
-    private(set) var count = 0
+    package private(set) var count = 0
 
     package var isEmpty: Bool { count == 0 }
     package var first: Element? { isEmpty ? nil : ring[head] }
 
     package init() {}
 
-    subscript(_ index: Int) -> Element {
+    package subscript(_ index: Int) -> Element {
         get {
             precondition(index < count, "a queue of \(count) has no element \(index)")
             return ring[position(index)]!
@@ -34,6 +34,14 @@ package struct Deque<Element> {
 
     /// Removes all elements and returns them, oldest first.
     mutating func removeAll() -> [Element] { (0..<count).map { _ in removeFirst() } }
+
+    /// Removes the newest elements until at most `limit` are left.
+    package mutating func truncate(to limit: Int) {
+        while count > limit {
+            count -= 1
+            ring[position(count)] = nil
+        }
+    }
 
     package mutating func append(_ element: consuming Element) {
         if count == ring.count { grow() }

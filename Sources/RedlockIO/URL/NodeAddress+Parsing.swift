@@ -108,12 +108,13 @@ extension NodeAddress {
     /// Parses a comma-separated list of hosts.
     private init(members text: Substring, defaultPort: UInt16) throws(ParseError) {
         var members: [Endpoint] = []
-        for authority in text.split(separator: ",", omittingEmptySubsequences: false) {
+        let authorities = text.split(separator: ",", omittingEmptySubsequences: false)
+        guard authorities.count <= Self.mostMembers else {
+            throw Self.error("a URL can list at most \(Self.mostMembers) members")
+        }
+        for authority in authorities {
             let (host, port) = try Self.parseAuthority(authority, defaultPort: defaultPort)
             members.append(.tcp(host: SocketAddress.canonical(host.lowercased()), port: port))
-        }
-        guard members.count <= Self.mostMembers else {
-            throw Self.error("a URL can list at most \(Self.mostMembers) members")
         }
         guard Set(members).count == members.count else { throw Self.error("the URL lists a member twice") }
         // Sort the hosts, so that URLs with `a,b` and `b,a` identify the same node.
@@ -209,21 +210,16 @@ extension NodeAddress {
         return (text[..<index], text[text.utf8.index(after: index)...])
     }
 
+    /// FoundationEssentials decodes only through `URLComponents`, which leaves `%2F` as it is beside an unescaped `^`.
     static func percentDecoded(_ text: Substring) throws(ParseError) -> String {
-        func digit(_ byte: UInt8?) -> UInt8? {
-            byte.flatMap { Character(UnicodeScalar($0)).hexDigitValue.map(UInt8.init) }
-        }
-        var bytes: [UInt8] = []
-        var rest = text.utf8.makeIterator()
-        while let byte = rest.next() {
-            guard byte == UInt8(ascii: "%") else {
-                bytes.append(byte)
-                continue
-            }
-            guard let high = digit(rest.next()), let low = digit(rest.next()) else {
+        let parts = text.utf8.split(separator: UInt8(ascii: "%"), omittingEmptySubsequences: false)
+        var bytes = Array(parts[0])
+        for part in parts.dropFirst() {
+            let digits = String(decoding: part.prefix(2), as: UTF8.self)
+            guard digits.count(where: \.isHexDigit) == 2, let byte = UInt8(digits, radix: 16) else {
                 throw error("two hexadecimal digits must follow %; write a literal % as %25")
             }
-            bytes.append(high << 4 | low)
+            bytes += [byte] + part.dropFirst(2)
         }
         guard let decoded = String(validating: bytes, as: UTF8.self) else {
             throw error("the % escapes are not valid UTF-8; write a literal % as %25")

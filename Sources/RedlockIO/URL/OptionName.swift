@@ -39,7 +39,9 @@ struct OptionName: CustomStringConvertible {
 
     /// Whether this name looks like a typo of `name`: at most one letter is missing, added, replaced or moved.
     func isNearMiss(of name: String) -> Bool {
-        let difference = letters.difference(from: OptionName(name).letters)
+        let known = OptionName(name).letters
+        guard abs(known.count - letters.count) <= 1 else { return false }
+        let difference = letters.difference(from: known)
         return difference.insertions.count <= 1 && difference.removals.count <= 1
     }
 

@@ -10,13 +10,17 @@ internal import RedlockPlatform
 /// - The option is rejected if it looks like a typo of a ``URLOption``.
 /// - Any other option is ignored.
 struct URLOptions {
+    private static let limit = 64
+
     private var values: [URLOption: String] = [:]
     private(set) var ignored: [String] = []
 
     init(_ parts: URLParts) throws(NodeAddress.ParseError) {
         let store = parts.scheme.store
         let known = URLOption.all.filter { $0.stores.contains(store) }
-        for (number, pair) in zip(1..., parts.query.split(separator: "&")) {
+        let pairs = parts.query.split(separator: "&")
+        guard pairs.count <= Self.limit else { throw error("a URL can have at most \(Self.limit) options") }
+        for (number, pair) in zip(1..., pairs) {
             let (rawName, rawValue) = pair.cut(at: "=")
             // Do not quote the text in the error: a word without `=` may be the end of a password.
             guard pair.contains("=") else { throw error("write options as NAME=VALUE (\(NodeAddress.escapingAdvice))") }

@@ -1,5 +1,8 @@
 /// A node's URL, split into parts that are not yet percent-decoded or validated.
 struct URLParts {
+    /// The maximum length of a URL, which has room for a password as long as that of a file.
+    static let limitBytes = 2 * Secret.fileBytes
+
     let scheme: URLScheme
     let user: Substring
     let password: Substring
@@ -13,6 +16,15 @@ struct URLParts {
     var path: Substring { location[hosts.endIndex...].dropFirst() }
 
     init(_ url: String) throws(NodeAddress.ParseError) {
+        guard url.utf8.count <= Self.limitBytes else {
+            throw NodeAddress.error("the URL is longer than \(Self.limitBytes) bytes")
+        }
+        // Only an option's value, such as a password, may end in a quote.
+        let ends = [url.unicodeScalars.first, url.contains("?") ? nil : url.unicodeScalars.last].compactMap(\.self)
+        guard !ends.contains(where: { $0.properties.isQuotationMark || $0 == "[" || $0 == "\u{feff}" }) else {
+            throw NodeAddress.error(
+                "remove the quotes, brackets or byte order mark around the URL; write a list as URL,URL")
+        }
         guard let separator = url.firstRange(of: "://") else {
             throw NodeAddress.error("not a URL; write redis://host[:port] or unix:///path")
         }

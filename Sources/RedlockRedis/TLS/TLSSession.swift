@@ -26,7 +26,7 @@ final class TLSSession: TransportSecurity {
         libssl.ERR_clear_error()
         self.context = context
         self.resumption = resumption
-        name = settings.serverName ?? host
+        name = settings.certificateName(of: host)
         guard let ssl = unsafe libssl.SSL_new(context.context),
             let received = unsafe libssl.BIO_new(libssl.BIO_s_mem()),
             let output = unsafe libssl.BIO_new(libssl.BIO_s_mem())

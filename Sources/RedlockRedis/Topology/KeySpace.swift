@@ -45,6 +45,9 @@ package struct KeySpace: Hashable, Sendable {
     /// like that of the mark, so that one ACL pattern covers both.
     package var recentCounters: [UInt8] { sharedTag + "recent:".utf8 + Command.lowWaterMarkKey.utf8 }
 
+    /// A key that is never written, for the ``CommandTrial``. The ACL pattern of either the locks or the mark covers it.
+    var trial: [UInt8] { tag + prefix + "trial:".utf8 + Command.lowWaterMarkKey.utf8 }
+
     private var sharedTag: [UInt8] { HashSlot.tag(of: marker).map { [UInt8]("{".utf8) + $0 + "}".utf8 } ?? [] }
 
     /// The key that stores the number of partitions. The key's name does not depend on that number, so all clients read

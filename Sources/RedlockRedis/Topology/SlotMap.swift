@@ -63,11 +63,13 @@ extension SlotMap.Member {
     /// Parses a member in the form `[host, port, id, [name, value, …]]`.
     fileprivate init?(_ reply: Reply, from sender: NodeAddress.Endpoint) {
         guard case .list(let parts) = reply, parts.count >= 2, case .integer(let port) = parts[1] else { return nil }
-        let host = if case .text(let text) = parts[0] { text } else { "" }
+        let details: [Reply] = if case .list(let words) = parts.last { words } else { [] }
+        var host = if case .text(let text) = parts[0] { text } else { "" }
+        // A cluster that prefers host names writes `?` for a member that has announced none, and adds its IP address.
+        if host == "?" { host = ServerInfoReader.setting("ip", words: details) ?? host }
         guard let endpoint = NodeAddress.Endpoint(host: host, port: String(port), from: sender) else { return nil }
         self.endpoint = endpoint
-        hostName =
-            if case .list(let words) = parts.last { ServerInfoReader.setting("hostname", words: words) } else { nil }
+        hostName = ServerInfoReader.setting("hostname", words: details)
     }
 }
 

@@ -12,14 +12,6 @@ internal import RedlockPlatform
 
     private static let noTLS = DialFailure("the server does not offer TLS", kind: .denied)
 
-    /// The path of the system's CA file, which is the default for verifying a server's certificate. A default is
-    /// needed: without a CA file, libmariadb 3.4 would send the password hash even to a server with a self-signed
-    /// certificate.
-    private static let systemAuthorities =
-        environmentVariable("SSL_CERT_FILE")
-        ?? ["/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"].first { unsafe access($0, R_OK) == 0 }
-        ?? "/etc/ssl/certs/ca-certificates.crt"
-
     /// Whether libmariadb was initialized. As a side effect, the initialization makes the process ignore SIGPIPE.
     private static let isReady = libmariadb.mysql_server_init(0, nil, nil) == 0
 
@@ -39,7 +31,9 @@ internal import RedlockPlatform
         }
         let handle = unsafe MySQLHandle(pointer)
         handle.setOptions(for: address, name: name)
-        guard handle.open(host: host, port: port, as: address, order: order) else {
+        // libmariadb takes one name, for both the lookup and the certificate.
+        let verifiedName = address.tls.flatMap { $0.acceptsAnyCertificate ? nil : $0.certificateName(of: host) }
+        guard handle.open(host: verifiedName ?? host, port: port, as: address, order: order) else {
             guard !handle.lacksTLS else { throw noTLS }
             // libmariadb reports only that it could not connect, so check separately whether the port refuses
             // connections.
@@ -151,7 +145,8 @@ internal import RedlockPlatform
         set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, (address.tls?.acceptsAnyCertificate == false ? 1 : 0) as Int8)
         guard let tls = address.tls else { return }
         if !tls.acceptsAnyCertificate {
-            _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_CA, tls.authorities ?? Self.systemAuthorities)
+            // Without a CA file, libmariadb 3.4 would send the password hash even to a server with a self-signed certificate.
+            _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_CA, tls.authorities ?? SystemAuthorities.path)
         }
         if let file = tls.certificate { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_CERT, file) }
         if let file = tls.key { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_KEY, file) }

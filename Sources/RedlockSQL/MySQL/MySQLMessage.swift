@@ -4,11 +4,11 @@ internal import RedlockCore
 
 /// An error from the server or the client library, with its mapping to Redlock's kinds of failure.
 struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The error number. The client library uses 2000 to 2999, and 5000 and above.
+    /// The error number. The client library uses 2000 to 2999, and 5000 to 5999.
     let code: UInt32
     let text: String
 
-    private var isOfLibrary: Bool { (2_000..<3_000).contains(code) || code >= 5_000 }
+    private var isOfLibrary: Bool { (2_000..<3_000).contains(code) || (5_000..<6_000).contains(code) }
 
     /// Whether the error ends the connection: the library lost the connection, the server is shutting down, or the
     /// connection was killed.
@@ -48,6 +48,9 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
             return failure(.statement, "MySQL error \(code): \(SQLServer.locked)")
         case 1_044: return failure(.server, "\(text); check the database name, or \(MySQLStatements.grant)", .denied)
         case 1_142, 1_143: return failure(.server, "\(text); \(MySQLStatements.grant)", .denied)
+        // A syntax error. The statements are fixed, so the server is too old for them.
+        case 1_064:
+            return failure(.server, "clients need SKIP LOCKED, so MySQL 8.0 or MariaDB 10.6, or later (\(text))")
         case 1_176: return failure(.server, "MySQL error \(code): \(SQLServer.keyMissing)")
         case 1_146: return failure(.server, "\(text); create the table with `redlock init`", .denied)
         case 1_054, 1_136: return failure(.server, TableVersion.problem(withMissingColumn: text))

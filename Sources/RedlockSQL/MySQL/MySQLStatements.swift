@@ -21,8 +21,10 @@ enum MySQLStatements {
         """,
     ]
 
-    /// Statements that change nothing, but fail if the user lacks a permission or the table is missing.
+    /// Statements that change nothing, but fail if the user lacks a permission, the table is missing, or the
+    /// server is too old. Its version would not tell, because a proxy announces its own.
     static let permissions = [
+        "EXPLAIN SELECT 1 FROM DUAL WHERE FALSE FOR UPDATE SKIP LOCKED",
         "EXPLAIN UPDATE redlock SET owner = owner WHERE FALSE", "EXPLAIN DELETE FROM redlock WHERE FALSE",
         "EXPLAIN INSERT INTO redlock SELECT * FROM redlock WHERE FALSE",
     ]

@@ -62,6 +62,7 @@ internal import RedlockCore
             if !isAccepted { order.recordConnection(to: SocketAddress(peerOf: unsafe libpq.PQsocket(pointer))) }
             step = unsafe libpq.PQconnectPoll(pointer)
         }
+        if let failure = PostgreSQLMessage.refusal(ofVersion: unsafe libpq.PQserverVersion(pointer)) { throw failure }
         detectDeadPeer(of: unsafe libpq.PQsocket(pointer))
         return handle
     }
@@ -92,7 +93,7 @@ internal import RedlockCore
             throw DialFailure("cannot read \(file.printable): \(describeError(errno))", kind: .denied)
         }
         let parameters: KeyValuePairs<String, String?> = [
-            "host": hosts.map { _ in tls?.serverName ?? host }.joined(separator: ","),
+            "host": hosts.map { _ in tls?.certificateName(of: host) ?? host }.joined(separator: ","),
             "hostaddr": hosts.joined(separator: ","),
             "port": String(port), "dbname": address.databaseName, "user": address.user, "password": address.password,
             "application_name": name, "client_encoding": "UTF8", "gssencmode": "disable",
@@ -100,7 +101,18 @@ internal import RedlockCore
             "sslrootcert": tls?.authorities,
             "sslcert": tls?.certificate, "sslkey": tls?.key,
         ]
-        return parameters.compactMap { name, value in value.map { (name, $0) } } + address.libpqOptions.map { ($0, $1) }
+        var all = parameters.compactMap { name, value in value.map { (name, $0) } }
+        all += address.libpqOptions.map { ($0, $1) }
+        if usesSystemAuthorities(tls) { all += [("sslrootcert", SystemAuthorities.path), ("sslmode", "verify-full")] }
+        return all
+    }
+
+    /// Whether to verify against the system's authorities: the URL asks for them, or libpq would have none. Anybody can
+    /// get a certificate from those, so the host name must then be verified too.
+    private static func usesSystemAuthorities(_ tls: TLSSettings?) -> Bool {
+        guard let tls, !tls.acceptsAnyCertificate else { return false }
+        if let file = tls.authorities ?? environmentVariable("PGSSLROOTCERT") { return file == "system" }
+        return unsafe access("\(environmentVariable("HOME") ?? "")/.postgresql/root.crt", F_OK) != 0
     }
 }
 

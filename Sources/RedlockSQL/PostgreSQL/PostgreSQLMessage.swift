@@ -6,10 +6,13 @@ internal import RedlockCore
 /// Maps errors from PostgreSQL and libpq to Redlock's kinds of failure.
 enum PostgreSQLMessage {
     /// Classifies the error of a failed or lost connection. `text` is libpq's verbose message, such as
-    /// `FATAL:  28P01: password authentication …`.
+    /// `FATAL:  28P01: password authentication …`. It has an entry for each address that libpq has tried, and one that
+    /// has reached a server says the most.
     static func outage(_ text: String) -> DialFailure {
-        let line = text.split(whereSeparator: \.isNewline).first.map(String.init) ?? "the connection was lost"
-        guard let mark = ["FATAL:  ", "ERROR:  "].compactMap({ line.firstRange(of: $0)?.upperBound }).first else {
+        let lines = text.split(whereSeparator: \.isNewline).map(String.init)
+        let ofServer = lines.first { line in (severities + mismatches).contains(where: line.contains) }
+        let line = ofServer ?? lines.first ?? "the connection was lost"
+        guard let mark = severities.compactMap({ line.firstRange(of: $0)?.upperBound }).first else {
             if mismatches.contains(where: line.contains) { return DialFailure(line.excerpt(), kind: .denied) }
             return DialFailure(line.excerpt(), kind: text.contains("Connection refused") ? .refused : .unreachable)
         }
@@ -23,6 +26,16 @@ enum PostgreSQLMessage {
         default: return DialFailure(reason, kind: .turnedAway)
         }
     }
+
+    /// Returns the failure for a server that is too old, by its `server_version_num`; nil for others. Before version
+    /// 14, an ordinary user cannot find out whether the table is a logical replica.
+    static func refusal(ofVersion version: Int32) -> DialFailure? {
+        guard (1..<140_000).contains(version) else { return nil }
+        return DialFailure(
+            "this is PostgreSQL \(version / 10_000); upgrade it to PostgreSQL 14 or later", kind: .turnedAway)
+    }
+
+    private static let severities = ["FATAL:  ", "ERROR:  "]
 
     /// Phrases in libpq's messages which show that the client's settings do not match the server. These errors have no
     /// SQLSTATE code.

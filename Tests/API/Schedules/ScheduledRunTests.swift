@@ -47,7 +47,7 @@ struct ScheduledRunTests {
             ("59 23 29 feb *", "2024-02-29T23:59Z"), ("0\t0  1 3 *", "2026-03-01T00:00Z"),
         ] { #expect(try slot(schedule).name == name, "\(schedule)") }
         #expect(try slot("CRON_TZ=<+14>-14 0 0 1 1 *", in: nil).name == "2025-12-31T10:00Z")
-        #expect(try slot("59 23 1 1 *", in: "AOE12").name == "2026-01-02T11:59Z")
+        #expect(try slot("59 23 1 1 *", in: "<-12>12").name == "2026-01-02T11:59Z")
     }
 
     /// The clock changes at 03:00 UTC: from 03:00 to 04:00, or from 03:00 to 02:00.

@@ -71,12 +71,12 @@ struct BenchCommandTests {
 
 /// The children of a process, from the kernel's list of all processes.
 private func children(of id: pid_t) -> [pid_t] {
-    (Folder.names(in: "/proc") ?? []).compactMap { pid_t($0) }.filter { parent(of: $0) == id }
+    (Files.names(in: "/proc") ?? []).compactMap { pid_t($0) }.filter { parent(of: $0) == id }
 }
 
 /// The parent's ID is the fourth word of /proc/ID/stat. The second word is a name in parentheses.
 private func parent(of id: pid_t) -> pid_t? {
-    guard let text = Folder.text(of: "/proc/\(id)/stat"), let bracket = text.lastIndex(of: ")") else { return nil }
+    guard let text = Files.text(of: "/proc/\(id)/stat"), let bracket = text.lastIndex(of: ")") else { return nil }
     let words = text[text.index(after: bracket)...].split(separator: " ")
     return words.count > 1 ? pid_t(words[1]) : nil
 }

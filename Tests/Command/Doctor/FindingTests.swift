@@ -88,7 +88,7 @@ struct FindingTests {
         Case(.clockOff, .warning, "5 s ahead of this machine's") { $0.clockOffset = 5_000_000 },
         Case(.clockOff, .warning, "60 s behind this machine's") { $0.clockOffset = -60_000_500 },
         Case(.permissionsMissing, .problem, costsVote: true, "acquire (+set)") { $0.refusals["+set"] = noPermission },
-        Case(.permissionsMissing, .problem, costsVote: true, "renew (+pexpire)") {
+        Case(.permissionsMissing, .problem, costsVote: true, "has no PEXPIRE") {
             $0.refusals["+pexpire"] = "ERR unknown command 'PEXPIRE', with args beginning with: "
         },
         Case(.permissionsWanted, .warning, "notify a waiter (+publish) and subscribe to releases (+subscribe)") {
@@ -230,7 +230,7 @@ struct FindingTests {
     @Test("With a known prefix a refused key or channel is reported by its name")
     func otherNames() {
         var expected = Expectations()
-        expected.knowsPrefix = true
+        expected.keyPrefix = "lock:"
         expected.key = "lock:x"
         let keys = healthy { $0.refusals["+get"] = "NOPERM No permissions to access a key" }.findings(expected)
         #expect(keys.map(\.code) == [.otherNames] && keys[0].costsVote)

@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockJSON
 import RedlockTestSupport
 import Testing
 
@@ -61,7 +62,7 @@ struct OutputQueueTests {
 
     @Test("A line of JSON has no terminal control characters, and is still valid JSON")
     func json() {
-        var object = JSONObject()
+        var object = JSON()
         object.add("a\u{9b}", value: "\u{1b}[31m \u{202e} \u{2028} \n \u{e9} \u{1fffe}")
         #expect(object.text == #"{"a\u009b":"\u001b[31m \u202e \u2028 \n \#u{e9} \ud83f\udffe"}"#)
     }

@@ -122,6 +122,6 @@ extension ChildProcess {
         let write = 64
         #endif
         // The kernel names the current system call only while the process is blocked.
-        return (Folder.text(of: "/proc/\(id)/syscall") ?? "").hasPrefix("\(write) ")
+        return (Files.text(of: "/proc/\(id)/syscall") ?? "").hasPrefix("\(write) ")
     }
 }

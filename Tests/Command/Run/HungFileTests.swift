@@ -1,5 +1,6 @@
 import RedlockAdmin
 import RedlockHost
+import RedlockPlatform
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -46,7 +47,7 @@ struct HungFileTests {
     func redis() async throws {
         let (cluster, folder) = (try await startCluster(nodes: 1, by: .tls), try TemporaryFolder())
         let (tls, port) = (try #require(cluster.tls), try #require(cluster.nodes[0].tlsPort))
-        try folder.write(Folder.text(of: tls.authority) ?? "", to: "ca")
+        try folder.write(Files.text(of: tls.authority) ?? "", to: "ca")
         try await expectReconnect(to: cluster, at: "rediss://127.0.0.1:\(port)?ca=\(folder.path)/ca", filesIn: folder)
     }
     #endif

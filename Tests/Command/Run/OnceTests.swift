@@ -106,7 +106,7 @@ struct OnceTests {
     func cronZone() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect(
-            "TZ=UTC0 CRON_TZ=JST-9 $RUN --schedule '0 3 * * *' r -- sh -c 'echo $REDLOCK_RUN $TZ'",
+            "TZ=UTC0 CRON_TZ='<+09>-9' $RUN --schedule '0 3 * * *' r -- sh -c 'echo $REDLOCK_RUN $TZ'",
             saying: "T18:00Z UTC0")
     }
 

@@ -153,11 +153,11 @@ struct TerminalTests {
     func keyAfterRefusal() async throws {
         let cluster = try await startCluster(nodes: 3)
         cluster.takeAway("r")
-        cluster.nodes[0].command("CLIENT", "PAUSE", "300000", "WRITE")
         var command = CLI.words(["run", "--wait", "4s", "r"], on: cluster.urls)
         command[1] = "acquire"
         let terminal = try Terminal(running: "\(command.map(quoted).joined(separator: " ")); exit $?")
         _ = await terminal.read { $0.contains("waiting") }
+        cluster.nodes[0].command("CLIENT", "PAUSE", "300000", "WRITE")
         // Nothing shows the end of the wait. A key before it must have the same effect.
         try await Task.sleep(for: .seconds(2))
         terminal.type("\u{3}")

@@ -163,6 +163,6 @@ struct WatchdogTests {
     }
 
     private func isStopped(_ process: pid_t) -> Bool {
-        Folder.text(of: "/proc/\(process)/stat")?.contains(") T ") == true
+        Files.text(of: "/proc/\(process)/stat")?.contains(") T ") == true
     }
 }

@@ -209,7 +209,7 @@ struct CredentialTests {
 
     @Test(
         "A password-file that cannot be used is an error that does not show its path",
-        arguments: [("/nowhere/secret", "cannot be opened"), ("/tmp", "regular file"), ("/bin/sh", "UTF-8 text")])
+        arguments: [("/nowhere/secret", "cannot be read"), ("/tmp", "regular file"), ("/proc/self/cmdline", "UTF-8")])
     func badFile(path: String, words: String) {
         let error = #expect(throws: RedlockError.self) {
             try Redlock(nodes: ["redis://127.0.0.1:1?password-file=\(path)"])

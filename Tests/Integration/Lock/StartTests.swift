@@ -18,7 +18,7 @@ struct StartTests {
     }
 
     private func state(of process: ChildProcess) -> String? {
-        Folder.text(of: "/proc/\(process.id)/stat")?.split(separator: ")").last?.split(separator: " ").first.map(
+        Files.text(of: "/proc/\(process.id)/stat")?.split(separator: ")").last?.split(separator: " ").first.map(
             String.init)
     }
 
@@ -76,7 +76,7 @@ struct StartTests {
                     ])
             try await eventually("it stands still") { state(of: program.process) == "T" }
             let id = program.process.id
-            func hasCommand() -> Bool { Folder.text(of: "/proc/\(id)/task/\(id)/children")?.isEmpty == false }
+            func hasCommand() -> Bool { Files.text(of: "/proc/\(id)/task/\(id)/children")?.isEmpty == false }
             if hasCommand() {
                 program.process.signal(SIGCONT)
                 _ = await program.finish()

@@ -1,4 +1,5 @@
 import RedlockHost
+import RedlockPlatform
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -29,7 +30,7 @@ struct SystemFaultTests {
             #expect(status == .exited(0), "\(lines)")
             all += lines
         }
-        #expect(Folder.text(of: file) == "60")
+        #expect(Files.text(of: file) == "60")
         let faults = all.filter { $0.hasPrefix("fault ") }.map { $0.split(separator: " ")[1] }
         return (Set(faults), all.filter { !$0.hasPrefix("fault ") })
     }

@@ -13,7 +13,7 @@ enum Programs {
     /// Tests write the command into lines for shells, so its path must not have the spaces that a checkout may have.
     private static let linkToBuildFolder: String = {
         // The reaper removes the folder when this process ends.
-        guard let folder = Folder.makeTemporary("redlock-tests", in: "/tmp"), (try? Reaper(folder: folder)) != nil,
+        guard let folder = Files.makeTemporaryFolder("redlock-tests", in: "/tmp"), (try? Reaper(folder: folder)) != nil,
             unsafe chmod(folder, 0o755) == 0, unsafe symlink(buildFolder, "\(folder)/build") == 0
         else { fatalError("cannot make a link in /tmp: \(describeError(errno))") }
         return "\(folder)/build"
@@ -130,5 +130,5 @@ final class Conversation: Sendable {
 
 /// Whether a process has ended. It may still wait for its parent to collect its status: some processes 1 never do that.
 func hasEnded(_ process: pid_t) -> Bool {
-    Folder.text(of: "/proc/\(process)/stat")?.contains(") Z ") ?? true
+    Files.text(of: "/proc/\(process)/stat")?.contains(") Z ") ?? true
 }

@@ -1,4 +1,4 @@
-import RedlockHost
+import RedlockPlatform
 import RedlockTestSupport
 
 /// The files of this repository, for tests of their contents.
@@ -7,12 +7,12 @@ enum TextFile {
 
     /// The pages and the Swift files of a folder, without its subfolders; none if the folder does not exist.
     static func names(in folder: String) -> [String] {
-        (Folder.names(in: "\(repositoryRoot)/\(folder)") ?? []).filter { $0.hasSuffix(".md") || $0.hasSuffix(".swift") }
+        (Files.names(in: "\(repositoryRoot)/\(folder)") ?? []).filter { $0.hasSuffix(".md") || $0.hasSuffix(".swift") }
             .map { "\(folder)/\($0)" }
     }
 
     static func lines(of file: String) -> [String] {
-        (Folder.text(of: "\(repositoryRoot)/\(file)") ?? "").split(separator: "\n", omittingEmptySubsequences: false)
+        (Files.text(of: "\(repositoryRoot)/\(file)") ?? "").split(separator: "\n", omittingEmptySubsequences: false)
             .map(String.init)
     }
 }

@@ -34,6 +34,26 @@ struct StoreSecurityTests {
         }
     }
 
+    #if PostgreSQL
+    @Test(
+        "PostgreSQL is verified against the system's authorities, with its name, whose final dot does not count",
+        arguments: ["ssl=true", "sslrootcert=system", "sslmode=verify-ca"])
+    func systemAuthorities(option: String) async throws {
+        let named = try LocalCertificates(in: folder.path)
+        let pair = try named.make("db", for: "DNS:db.example")
+        try ServerProcess.handOver(folder.path)
+        let server = try await OtherStore.sql(.postgreSQL).start(certificate: pair.certificate, key: pair.key)
+        for (trusted, name, code) in [
+            (named.authority, "&name=db.example.", 1), (named.authority, "", 69), (stranger, "&name=db.example", 69),
+        ] {
+            let outcome = try await CLI.run(
+                ["status", "r"], on: ["\(server.url)?\(option)\(name)"],
+                environment: ["SSL_CERT_FILE=\(trusted)", "HOME=\(folder.path)"])
+            #expect(outcome.status == .exited(Int32(code)), "\(name): \(outcome.lines)")
+        }
+    }
+    #endif
+
     @Test("No option that needs TLS connects to a server without it", arguments: OtherStore.all)
     func plainServer(of store: OtherStore) async throws {
         let server = try await store.startWithoutTLS()

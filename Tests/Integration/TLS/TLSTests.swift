@@ -175,7 +175,7 @@ struct TLSTests {
         try await eventually("the descriptors are closed") { descriptors < before + 200 }
     }
 
-    private var descriptors: Int { Folder.names(in: "/proc/self/fd")?.count ?? 0 }
+    private var descriptors: Int { Files.names(in: "/proc/self/fd")?.count ?? 0 }
 
     @Test("unusable TLS files are reported by path when the client is created")
     func files() async throws {

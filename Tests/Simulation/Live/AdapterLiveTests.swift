@@ -1,5 +1,6 @@
 import RedlockHost
 import RedlockJSON
+import RedlockPlatform
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -49,7 +50,7 @@ struct AdapterLiveTests {
         let outcome = try await simulator("live --client 'sh adapter' --nodes 1 --clients 1 --duration 1s")
         #expect(outcome.status == .exited(64) && outcome.text.contains(message), "\(outcome.text)")
         let child = try #require(simulator.folder.text(of: "child")).filter(\.isNumber)
-        try await eventually("its child has ended") { Folder.text(of: "/proc/\(child)/cmdline")?.isEmpty != false }
+        try await eventually("its child has ended") { Files.text(of: "/proc/\(child)/cmdline")?.isEmpty != false }
     }
 
     @Test("a lease ends at the time that the adapter names, however late its line is read")

@@ -84,8 +84,8 @@ struct LiveCommandTests {
 
     /// The processes whose environment names the folder.
     private static func processes(of folder: TemporaryFolder) -> [Int] {
-        (Folder.names(in: "/proc") ?? []).compactMap { Int($0) }.filter { id in
-            id != Int(getpid()) && Folder.text(of: "/proc/\(id)/environ")?.contains(folder.path) == true
+        (Files.names(in: "/proc") ?? []).compactMap { Int($0) }.filter { id in
+            id != Int(getpid()) && Files.text(of: "/proc/\(id)/environ")?.contains(folder.path) == true
         }
     }
 

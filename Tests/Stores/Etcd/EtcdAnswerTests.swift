@@ -12,31 +12,12 @@ struct EtcdAnswerTests {
     @Test("The range end of a prefix that ends in 0xff increments the previous byte")
     func endOfRange() { #expect(EtcdKeys.end(of: [1, 2, 0xff]) == [1, 3]) }
 
-    @Test("Base64 matches the examples of RFC 4648, and round-trips all bytes")
-    func base64() {
-        for (text, encoded) in [
-            ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="), ("fooba", "Zm9vYmE="),
-            ("foobar", "Zm9vYmFy"),
-        ] {
-            #expect(Base64.encode(text.utf8) == encoded)
-            #expect(Base64.decode(encoded) == [UInt8](text.utf8))
-        }
-        let bytes = (0...255).map { UInt8($0) }
-        #expect(Base64.decode(Base64.encode(bytes)) == bytes)
-    }
-
-    @Test(
-        "Text that is not Base64 is refused", arguments: ["Zg", "Zg=", "Zg==Zg==", "====", "Z===", "Zm9_", "Zm 9", "é"])
-    func notBase64(text: String) {
-        #expect(Base64.decode(text) == nil)
-    }
-
     @Test(
         "A response that is not from etcd's JSON gateway is a connection failure",
         arguments: [
-            "", "null", "[]", "7", "{", "not found", "<html>", #"{"a":1}{"a":2}"#, #"{"a":1.5}"#, "{\"a\":\"\u{1}\"}",
+            "", "null", "[]", "7", "{", "not found", "<html>", #"{"a":1}{"a":2}"#, "{\"a\":\"\u{1}\"}",
             String(repeating: "[", count: 100_000), #"{"a":"\ud800"}"#,
-            "{" + (0...1_000).map { "\"\($0)\":0" }.joined(separator: ",") + "}",
+            String(repeating: #"{"a":"#, count: 100) + "1" + String(repeating: "}", count: 100),
         ])
     func garbage(text: String) {
         guard case .failure(let failure) = EtcdAnswer.read([UInt8](text.utf8), status: 200) else {
@@ -45,6 +26,19 @@ struct EtcdAnswerTests {
         }
         #expect(failure.errorKind == nil)
         #expect(failure.text.contains("not an etcd JSON gateway"))
+    }
+
+    @Test("A repeated release that finds another holder is not confirmed")
+    func repeatedRelease() {
+        let plan = EtcdCommandPlan(Command(.verb(.release(keeping: .nothing)), key: [1], ownerID: OwnerID(number: 1)))
+        let rival = JSON.record(["response_range": .record(["kvs": .array([.record(["key": "AQ=="])])])])
+        let answers = [[], [rival]].map { responses -> Answer? in
+            guard
+                case .answer(let answer) = plan.outcome(ofRepeated: .record(["responses": .array(responses)]), date: 0)
+            else { return nil }
+            return answer
+        }
+        #expect(answers[0] == .released && answers[1]?.errorKind == .other)
     }
 
     @Test("Errors are classified and explained in the format of every etcd version")
@@ -60,6 +54,7 @@ struct EtcdAnswerTests {
             failure(#"{"code":5,"message":"etcdserver: requested lease not found","details":[]}"#)?.isLeaseMissing
                 == true)
         #expect(failure(#"{"code":16,"message":"etcdserver: invalid auth token"}"#)?.isSignedOut == true)
+        #expect(failure(#"{"code":2,"message":"auth: revision in header is old"}"#)?.isSignedOut == true)
         #expect(failure(#"{"code":14,"message":"etcdserver: no leader"}"#)?.kind == .notReady)
         #expect(failure(#"{"error":{"grpc_code":14,"message":"no leader"}}"#, status: 200)?.kind == .notReady)
         #expect(failure(#"{"code":2,"message":"context deadline exceeded"}"#)?.kind == .notReady)
@@ -92,7 +87,7 @@ struct EtcdAnswerTests {
         let plan = EtcdCommandPlan(Command(operation, key: [1], ownerID: Self.ownerID))
         for result in Self.strange {
             guard case .answer(let answer) = plan.outcome(result, 0) else { continue }
-            #expect(answer.vote != .granted, "\(result.compact)")
+            #expect(answer.vote != .granted, "\(result.text)")
         }
     }
 

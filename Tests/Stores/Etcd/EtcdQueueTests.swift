@@ -1,5 +1,6 @@
 import RedlockCore
 import RedlockJSON
+import RedlockPlatform
 import RedlockTestSupport
 import Testing
 

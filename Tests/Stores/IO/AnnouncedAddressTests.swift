@@ -8,7 +8,7 @@ import Testing
 struct AnnouncedAddressTests {
     @Test(
         "An unknown host is that of the sender, and a host with a space is refused",
-        arguments: [("?", "sender:1"), ("", "sender:1"), ("Other", "other:1"), ("a b", nil)] as [(String, String?)])
+        arguments: [("?", nil), ("", "sender:1"), ("Other", "other:1"), ("a b", nil)] as [(String, String?)])
     func host(announced: String, endpoint: String?) {
         #expect(
             NodeAddress.Endpoint(host: announced, port: "1", from: .tcp(host: "sender", port: 2))?.description

@@ -1,4 +1,3 @@
-import RedlockHost
 import RedlockPlatform
 import RedlockTestSupport
 import Testing
@@ -13,7 +12,7 @@ struct PasswordFileTests {
             ("p\r\n", "p"), ("\n", nil), ("p\0q", nil), (String(repeating: "p", count: Secret.fileBytes + 1), nil),
         ] as [(String, String?)])
     func file(content: String, password: String?) throws {
-        let folder = try #require(Folder.makeTemporary("redlock-secret"))
+        let folder = try #require(Files.makeTemporaryFolder("redlock-secret"))
         let path = "\(folder)/password"
         defer { _ = unsafe unlink(path) + rmdir(folder) }
         let file = unsafe open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)

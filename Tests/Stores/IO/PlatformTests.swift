@@ -1,4 +1,3 @@
-import RedlockHost
 import RedlockIO
 import RedlockPlatform
 import RedlockTestSupport
@@ -34,7 +33,7 @@ struct PlatformTests {
 
     /// The files below a folder that contain Swift.
     private func sources(in folder: String) -> [String] {
-        (Folder.names(in: folder) ?? []).flatMap {
+        (Files.names(in: folder) ?? []).flatMap {
             $0.hasSuffix(".swift") ? ["\(folder)/\($0)"] : sources(in: "\(folder)/\($0)")
         }
     }
@@ -47,11 +46,11 @@ struct PlatformTests {
             "SOCK_NONBLOCK",
             "SOCK_STREAM", "accept4", "pipe2", "pthread_t", "sem_init", "sigtimedwait", "sigwaitinfo", "st_mtim",
         ]
-        let modules = (Folder.names(in: root) ?? []).filter { $0 != "RedlockPlatform" }
+        let modules = (Files.names(in: root) ?? []).filter { $0 != "RedlockPlatform" }
         let files = modules.flatMap { sources(in: "\(root)/\($0)") }
         #expect(files.count > 100)
         for file in files {
-            let words = (Folder.text(of: file) ?? "").utf8.split { $0 < 0x30 || (0x3a...0x40).contains($0) }
+            let words = (Files.text(of: file) ?? "").utf8.split { $0 < 0x30 || (0x3a...0x40).contains($0) }
             #expect(names.intersection(words.lazy.map(Substring.init)).isEmpty, "\(file)")
         }
     }
