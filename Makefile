@@ -158,7 +158,7 @@ test-compose:
 	@SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/compose
 
 test-failovers:
-	@REDLOCK_TEST_ROWS="$(ROWS)" .ci/failovers $(TESTED) $(SWIFT_FLAGS)
+	@REDLOCK_TEST_ROWS="$(ROWS)" SERVERS="$(SERVERS)" .ci/failovers $(TESTED) $(SWIFT_FLAGS)
 
 test-kubernetes:
 	@.ci/kubernetes
