@@ -59,16 +59,15 @@ final class Adapter: LockUnderTest {
     func lease(on key: String, ttl: Duration, wait: Duration, autoRenew: Bool) async throws -> any LeaseUnderTest {
         let (id, lease) = state.withLock { state in
             state.lastID += 1
-            let lease = AdapterLease { [self, id = state.lastID] in send(.record(["op": "release", "id": .number(id)]))
+            let lease = AdapterLease { [self, id = state.lastID] in send(["op": "release", "id": .number(id)])
             }
             state.requests[state.lastID] = lease
             return (state.lastID, lease)
         }
-        send(
-            .record([
-                "op": "acquire", "id": .number(id), "key": .string(key), "ttl_ms": .number(ttl.nanoseconds / 1_000_000),
-                "wait_ms": .number(wait.nanoseconds / 1_000_000), "renew": .bool(autoRenew),
-            ]))
+        send([
+            "op": "acquire", "id": .number(id), "key": .string(key), "ttl_ms": .number(ttl.nanoseconds / 1_000_000),
+            "wait_ms": .number(wait.nanoseconds / 1_000_000), "renew": .bool(autoRenew),
+        ])
         try await lease.waitForGrant()
         return lease
     }
@@ -82,7 +81,7 @@ final class Adapter: LockUnderTest {
     private func ping() async {
         while state.withLock({ $0.pings - $0.pongs }) < Self.missedPingLimit {
             state.withLock { $0.pings += 1 }
-            send(.record(["op": "ping"]))
+            send(["op": "ping"])
             try? await Task.sleep(for: Self.pingInterval)
         }
         fail(
@@ -90,8 +89,9 @@ final class Adapter: LockUnderTest {
         )
     }
 
-    private func send(_ message: JSON) {
-        let line = message.text + "\n"
+    /// Writes the spaces that the guide shows, because an adapter in a shell may match the text.
+    private func send(_ members: KeyValuePairs<String, JSON>) {
+        let line = "{" + members.map { "\"\($0)\": \($1.text)" }.joined(separator: ", ") + "}\n"
         let isFull = toProgram.withLock { unsafe write($0, line, line.utf8.count) < 0 && errno == EAGAIN }
         if isFull { fail("does not read its standard input") }
     }

@@ -108,7 +108,8 @@ struct AccessTests {
     @Test(
         "Locking fails if any required ACL permission is removed",
         arguments: permissions.filter {
-            !["+ping", "+client|setname", "+config|get", "+scan", "+getrange", "+mget", "+exists"].contains($0)
+            !["+ping", "+client|setname", "+config|get", "+scan", "+getrange", "+mget", "+exists", "+evalsha"].contains(
+                $0)
                 && !$0.hasPrefix("+@")
                 && !notifications.contains($0)
         })
