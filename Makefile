@@ -63,7 +63,7 @@ help:
 	@echo "make test-failovers   a lock through each failover in each topology, or only those in ROWS=\"/sentinel/ cut-off\" (needs root)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
 	@echo "make test-kubernetes   give the documented manifests to the API server and the scheduler of Kubernetes"
-	@echo "make bench     measure the library beside a bare client, in one run"
+	@echo "make bench     measure the lock beside a bare client, and how the cost of each feature grows; TRAITS= adds stores"
 	@echo "make budget    check the instructions and allocations of a lock and the memory of a lease against their limits"
 	@echo "make sanitize  the tests with threads and sockets under both sanitizers; TRAITS= adds stores"
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
@@ -84,8 +84,9 @@ demo:
 redlock-bench:
 	$(build_program)
 
-bench: redlock-bench
+bench: redlock-bench redlock redlock-sim
 	@$(built)-bench $(BENCH_FLAGS)
+	@$(if $(BENCH_FLAGS),,$(built)-bench features)
 
 budget: redlock-bench
 	@NEEDS=budget .ci/needs

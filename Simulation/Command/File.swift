@@ -25,13 +25,18 @@ enum File {
     }
 
     /// Writes in place, as a shell's `>` does, so that links, pipes and devices stay what they are.
-    static func write(_ text: String, to path: String) throws(Failure) {
+    static func write(_ text: String, to path: String) throws(Failure) { try write(to: path) { $0(text) } }
+
+    /// Writes the pieces of text that `body` passes to its argument, without keeping them in memory.
+    static func write<Value>(to path: String, _ body: (@escaping (String) -> Void) -> Value) throws(Failure) -> Value {
         let descriptor = unsafe standardStream(at: path).map(dup) ?? open(path, O_WRONLY | O_CREAT | O_TRUNC, 0o644)
         guard descriptor >= 0, let file = unsafe fdopen(descriptor, "w") else {
             throw failure("cannot write", path: path)
         }
-        let isWritten = unsafe fwrite(text, 1, text.utf8.count, file) == text.utf8.count
+        let value = body { _ = unsafe fwrite($0, 1, $0.utf8.count, file) }
+        let isWritten = unsafe ferror(file) == 0
         guard unsafe fclose(file) == 0, isWritten else { throw failure("cannot write", path: path) }
+        return value
     }
 
     /// Standard output or error, if the path leads there. Opening it again would truncate a log to which it is

@@ -50,6 +50,7 @@ enum LiveCommand {
         let result = try LiveRunner.run(
             schedule, on: cluster, adapter: arguments.value("client"), usesTLS: arguments.has("tls"))
         let command = CommandLine.arguments.dropFirst().map { $0.contains(" ") ? " '\($0)'" : " \($0)" }.joined()
+        try arguments.write(result.trace.map(\.line).joined(), toFileOf: "trace")
         try RunCommand.present(
             RunReport(result.schedule, outcome: result.outcome, trace: result.trace, command: "redlock-sim" + command),
             arguments: arguments)

@@ -31,12 +31,18 @@ enum RunCommand {
     private static func run(_ arguments: Arguments) throws -> ExitCode {
         let (description, schedule) = try DescriptionLines(arguments).read { ($0, try $0.schedule()) }
         Console.say(Explanation.lines(schedule))
-        var simulation = Simulation(schedule, tracing: arguments.has("trace") || arguments.has("html"))
-        let outcome = simulation.run()
-        try present(
-            RunReport(schedule, outcome: outcome, trace: simulation.trace, command: description.command()),
-            arguments: arguments)
-        let judgement = Judgement(outcome, of: description)
+        let command = description.command()
+        func simulate(tracingTo receive: ((TraceRecord) -> Void)?) -> RunReport {
+            if arguments.has("html") { return RunReport(drawing: schedule, command: command, tracingTo: receive) }
+            var simulation = Simulation(schedule, tracing: receive != nil)
+            return RunReport(schedule, outcome: simulation.run(tracingTo: receive), trace: [], command: command)
+        }
+        let report =
+            try arguments.value("trace").map { path in
+                try File.write(to: path) { write in simulate { write($0.line) } }
+            } ?? simulate(tracingTo: nil)
+        try present(report, arguments: arguments)
+        let judgement = Judgement(report.outcome, of: description)
         Console.say(judgement.conclusion)
         return judgement.code
     }
@@ -52,13 +58,12 @@ enum RunCommand {
         return ExitCode(worstOf: failed.map { $1.code })
     }
 
-    /// Prints a report, and writes the files that were asked for.
+    /// Prints a report, and writes the files that were asked for, except the trace.
     static func present(_ report: RunReport, arguments: Arguments) throws {
         Console.say(["", Console.styled(report.headline + ".", style: .strong)] + report.details)
         Console.say(Page.wrapped(report.verdict).map { Console.styled($0, verdict: report.outcome.verdict) })
         try arguments.write(report.json.text + "\n", toFileOf: "json")
         try arguments.write(report.schedule.text, toFileOf: "save")
-        try arguments.write(report.trace.map { $0.json.text + "\n" }.joined(), toFileOf: "trace")
         try arguments.write(report.html, toFileOf: "html")
     }
 }

@@ -7,6 +7,12 @@ internal import RedlockPlatform
 final class BlockingEtcdClient: @unchecked Sendable {
     /// The timeout of one request, in nanoseconds.
     private static let timeout: Int64 = 10_000_000_000
+    /// The number of keys in a page of a scan.
+    static let pageKeys = 2_000...50_000
+    /// The number of pages into which a scan divides a large range.
+    static let pagesPerScan = 8
+    /// The maximum size of a response: enough for the largest page of the longest keys.
+    private static let bodyBytes = pageKeys.upperBound * 2_048
 
     private let loop: EventLoop
     /// The HTTP client, which must be used only on the event loop.
@@ -19,7 +25,7 @@ final class BlockingEtcdClient: @unchecked Sendable {
         if let failure = libcurlLibrary.failure { throw EtcdFailure(text: failure) }
         do throws(EventLoop.SystemError) {
             loop = try EventLoop()
-            client = HTTPClient(loop: loop)
+            client = HTTPClient(loop: loop, bodyBytes: Self.bodyBytes)
             search = EtcdSearch(
                 client, for: address, resolvers: address.members.map { [loop] in Resolver($0, loop: loop) })
             try loop.start(
@@ -49,19 +55,26 @@ final class BlockingEtcdClient: @unchecked Sendable {
 
     /// Passes the pairs whose keys have this prefix to `receive`, page by page. Stops early if `receive` returns false.
     ///
+    /// For each page, etcd visits all keys up to the end of the range. With pages of a fixed size, a scan would take
+    /// quadratic time. So the pages grow with the number of keys.
+    ///
     /// - Returns: Whether `receive` accepted all pages.
     @discardableResult
     func scan(
-        prefix: [UInt8], pageKeys: Int, receive: ([EtcdPair]) throws(EtcdFailure) -> Bool
+        prefix: [UInt8], keysOnly: Bool, receive: ([EtcdPair]) throws(EtcdFailure) -> Bool
     ) throws(EtcdFailure) -> Bool {
         var start = prefix
         let end = EtcdKeys.end(of: prefix)
+        var limit = Self.pageKeys.lowerBound
         while true {
-            let page = try ask("/v3/kv/range", request: EtcdRequest.range(start, to: end, limit: pageKeys)).value
+            let request = EtcdRequest.range(start, to: end, limit: limit, keysOnly: keysOnly)
+            let page = try ask("/v3/kv/range", request: request).value
             let pairs = page.elements(of: "kvs").compactMap { EtcdPair($0) }
             guard try receive(pairs) else { return false }
-            guard pairs.count == pageKeys, let last = pairs.last else { return true }
+            guard pairs.count == limit, let last = pairs.last else { return true }
             start = last.key + [0]
+            let share = Int(clamping: page.integer("count") ?? 0) / Self.pagesPerScan
+            limit = min(max(limit, share), Self.pageKeys.upperBound)
         }
     }
 

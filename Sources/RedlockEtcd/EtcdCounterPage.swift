@@ -12,16 +12,16 @@ struct EtcdCounterPage {
     /// The low-water mark; nil if it is malformed or implausible.
     let mark: Int64?
 
-    /// Returns the transaction that reads the counters of the locks with this prefix whose keys follow `cursor`.
-    static func request(prefix: [UInt8] = [], after cursor: [UInt8]) -> JSON {
-        let start = EtcdKeys.counter(cursor.lexicographicallyPrecedes(prefix) ? prefix : cursor + [0])
-        let page = EtcdRequest.range(start, to: EtcdKeys.end(of: EtcdKeys.counter(prefix)), limit: size)
+    /// Returns the transaction that reads the counters whose keys follow `cursor`.
+    static func request(after cursor: [UInt8]) -> JSON {
+        let page = EtcdRequest.range(
+            EtcdKeys.counter(cursor + [0]), to: EtcdKeys.end(of: EtcdKeys.counters), limit: size)
         return EtcdRequest.transaction(success: [
             EtcdRequest.range(EtcdKeys.lowWaterMark), .record(["request_range": page]),
         ])
     }
 
-    /// Reads the result of ``request(prefix:after:)``.
+    /// Reads the result of ``request(after:)``.
     init(_ result: JSON) {
         let stored = EtcdCommandPlan.token(of: result.responses.first?.pair?.value ?? EtcdCommandPlan.text(of: 0))
         mark = stored.flatMap { $0 <= LowWaterMark.highest ? $0 : nil }
@@ -32,18 +32,18 @@ struct EtcdCounterPage {
     /// The cursor of the next page; nil if this page is the last.
     var next: [UInt8]? { counters.count == Self.size ? counters.last.map(Self.name) : nil }
 
-    func counters(upTo horizon: Int64) -> [EtcdPair] {
+    static func counters(in counters: [EtcdPair], upTo horizon: Int64) -> [EtcdPair] {
         counters.filter { EtcdCommandPlan.token(of: $0.value).map { $0 <= horizon } == true }
     }
 
-    /// Returns the transaction that raises the mark to `horizon`, and deletes the counters up to it. A counter that has
+    /// Returns the transaction that raises the mark to `horizon`, and deletes these counters, which must not exceed it. A counter that has
     /// changed, or whose lock is held, is kept. The results after the first tell which were deleted.
-    func deletion(upTo horizon: Int64) -> JSON {
+    static func deletion(of counters: [EtcdPair], upTo horizon: Int64) -> JSON {
         let bound = EtcdCommandPlan.text(of: horizon)
         let raise = EtcdRequest.transaction(
             if: [EtcdRequest.value(of: EtcdKeys.lowWaterMark, is: .greater, value: bound)], success: [],
             else: [EtcdRequest.put(EtcdKeys.lowWaterMark, value: bound)])
-        let deletions = counters(upTo: horizon).map { counter in
+        let deletions = counters.map { counter in
             let isUnchanged = EtcdRequest.value(of: counter.key, is: .equal, value: counter.value)
             return EtcdRequest.transaction(
                 if: [isUnchanged, EtcdRequest.isMissing(EtcdKeys.lock(Self.name(of: counter)))],

@@ -34,21 +34,25 @@ package enum EtcdCounters {
             defer { client.end() }
             guard let now = try client.open() else { throw EtcdFailure(text: "responses have no Date header") }
             let horizon = min(cutoff, now * 1_000_000 - age.count / 1_000)
-            var cursor: [UInt8]? = []
-            while let last = cursor {
-                let request = EtcdCounterPage.request(prefix: prefix, after: last)
-                let page = EtcdCounterPage(try client.ask("/v3/kv/txn", request: request).value)
-                guard let mark = page.mark else { throw EtcdFailure(text: LowWaterMark.refusal) }
-                report.lowWaterMark = max(mark, horizon)
-                report.counters += page.counters.count
-                if isDry {
-                    report.deleted += page.counters(upTo: horizon).count
-                } else {
-                    let results = try client.ask("/v3/kv/txn", request: page.deletion(upTo: horizon)).value.responses
-                    report.deleted += results.dropFirst().count(where: \.transaction.succeeded)
+            let page = EtcdCounterPage(try client.ask("/v3/kv/txn", request: EtcdCounterPage.request(after: [])).value)
+            guard let mark = page.mark else { throw EtcdFailure(text: LowWaterMark.refusal) }
+            report.lowWaterMark = max(mark, horizon)
+            func delete(_ counters: ArraySlice<EtcdPair>) throws(EtcdFailure) -> Int {
+                guard !isDry else { return counters.count }
+                let deletion = EtcdCounterPage.deletion(of: Array(counters), upTo: horizon)
+                let results = try client.ask("/v3/kv/txn", request: deletion).value.responses
+                return results.dropFirst().count(where: \.transaction.succeeded)
+            }
+            // Raise the mark even if no counter is old.
+            _ = try delete([])
+            try client.scan(prefix: EtcdKeys.counter(prefix), keysOnly: false) { counters throws(EtcdFailure) in
+                report.counters += counters.count
+                let old = EtcdCounterPage.counters(in: counters, upTo: horizon)
+                for start in stride(from: 0, to: old.count, by: EtcdCounterPage.size) {
+                    report.deleted += try delete(old[start...].prefix(EtcdCounterPage.size))
+                    progress(report)
                 }
-                progress(report)
-                cursor = page.next
+                return true
             }
         } catch {
             report.failure = error.text

@@ -5,15 +5,28 @@ internal import RedlockIO
 
 /// The subscription connection to one etcd cluster. It watches all lock keys for deletion, and so learns of both
 /// released and expired locks.
+///
+/// Waiters also need to know when a lock is taken again (see `ReleaseRace`). A watch for the writes of all locks would
+/// deliver every renewal. So a subscribed key gets a watch of its own, from its first release on.
 final class EtcdListener {
+    /// The maximum number of keys whose writes are watched. Each watch needs a TCP connection.
+    static let watchedKeys = 8
+
     private let session: EtcdSession
     private let handler: (ConnectionEvent) -> Void
     private var isOpen = false
-    private var keys: Set<[UInt8]> = []
+    /// The revision of the latest reported change of each subscribed key. Two watches keep no common order.
+    private var revisions: [[UInt8]: Int64] = [:]
+    private var writeWatches: [[UInt8]: EtcdSession] = [:]
+    /// Returns a session with a recent auth token, or nil while the node is not connected.
+    private let makeSession: () -> EtcdSession?
     /// The confirmations of subscribe and unsubscribe calls, buffered until ``flush()``.
     private var answers: [Push] = []
 
-    init(_ session: EtcdSession, handler: @escaping (ConnectionEvent) -> Void) {
+    init(
+        _ session: EtcdSession, makeSession: @escaping () -> EtcdSession?, handler: @escaping (ConnectionEvent) -> Void
+    ) {
+        self.makeSession = makeSession
         self.session = session
         self.handler = handler
     }
@@ -24,7 +37,10 @@ final class EtcdListener {
         }
     }
 
-    func close() { session.close() }
+    func close() {
+        session.close()
+        for watch in exchange(&writeWatches, with: [:]).values { watch.close() }
+    }
 
     private func end(_ failure: EtcdFailure) {
         isOpen = false
@@ -42,18 +58,32 @@ final class EtcdListener {
                 isOpen = true
                 return handler(.connected(.server(ServerInfo())))
             }
-            let pushes = part.elements(of: "events").compactMap { push($0["kv"] ?? .null) }
-            if !pushes.isEmpty { handler(.pushes(pushes)) }
+            report(.free, forEventsIn: part)
         } ended: { [self] in
             end($0)
         }
     }
 
-    private func push(_ deleted: JSON) -> Push? {
-        guard let key = EtcdPair(deleted)?.key.dropFirst(EtcdKeys.locks.count), keys.contains(Array(key)) else {
-            return nil
+    private func report(_ message: Channel.Message, forEventsIn part: JSON) {
+        var pushes: [Push] = []
+        for pair in part.elements(of: "events").compactMap({ $0["kv"].flatMap(EtcdPair.init) }) {
+            let key = Array(pair.key.dropFirst(EtcdKeys.locks.count))
+            guard let latest = revisions[key], latest <= pair.revision else { continue }
+            revisions[key] = pair.revision
+            watchWrites(of: key)
+            pushes.append(.message(message, key: key))
         }
-        return .message(.free, key: Array(key))
+        if !pushes.isEmpty { handler(.pushes(pushes)) }
+    }
+
+    /// Starts to watch the writes of a key, if there is room. Without that watch, waiters only try more often.
+    private func watchWrites(of key: [UInt8]) {
+        guard writeWatches[key] == nil, writeWatches.count < Self.watchedKeys, let watch = makeSession() else { return }
+        writeWatches[key] = watch
+        watch.follow("/v3/watch", request: EtcdRequest.watchWrites(of: EtcdKeys.lock(key))) { [self] in
+            report(.taken, forEventsIn: $0)
+        } ended: { _ in
+        }
     }
 
     /// Subscribes to a key, or unsubscribes. No request is sent: the watch already covers all locks, and subscriptions
@@ -61,10 +91,11 @@ final class EtcdListener {
     func take(_ isWanted: Bool, key: [UInt8]) {
         guard isOpen else { return }
         if isWanted {
-            keys.insert(key)
+            revisions[key] = 0
             answers.append(.subscribed)
         } else {
-            keys.remove(key)
+            revisions[key] = nil
+            writeWatches.removeValue(forKey: key)?.close()
             answers.append(.unsubscribed)
         }
     }

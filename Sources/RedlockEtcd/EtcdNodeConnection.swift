@@ -235,8 +235,9 @@ extension EtcdNodeConnection {
                 case let page = EtcdCounterPage(response.value), page.mark != nil
             else { return cleaning.fail(at: time.nanoseconds) }
             let horizon = LowWaterMark.horizon(at: min(time.wallMicroseconds, date * 1_000_000))
-            guard !page.counters(upTo: horizon).isEmpty else { return cleaning.end(at: page.next) }
-            session?.ask("/v3/kv/txn", request: page.deletion(upTo: horizon)) { [self] answer in
+            let old = EtcdCounterPage.counters(in: page.counters, upTo: horizon)
+            guard !old.isEmpty else { return cleaning.end(at: page.next) }
+            session?.ask("/v3/kv/txn", request: EtcdCounterPage.deletion(of: old, upTo: horizon)) { [self] answer in
                 if case .success = answer { cleaning.end(at: page.next) } else { cleaning.fail(at: time.nanoseconds) }
             }
         }

@@ -64,20 +64,25 @@ enum EtcdRequest {
     static func firstRevision(of key: [UInt8]) -> JSON { .record(["key": encoded(key), "revision": "1"]) }
 
     /// Returns a request that reads up to `limit` keys in the range `key..<end`.
-    static func range(_ key: [UInt8], to end: [UInt8], limit: Int) -> JSON {
-        .record(["key": encoded(key), "range_end": encoded(end), "limit": .string(String(limit))])
+    static func range(_ key: [UInt8], to end: [UInt8], limit: Int, keysOnly: Bool = false) -> JSON {
+        .record([
+            "key": encoded(key), "range_end": encoded(end), "limit": .string(String(limit)),
+            "keys_only": keysOnly ? true : nil,
+        ])
     }
 
     static func delete(_ key: [UInt8]) -> JSON { .record(["request_delete_range": .record(["key": encoded(key)])]) }
 
     /// Returns a request that watches for the deletion of `key`, or of any key in `key..<end` if `end` is given.
     static func watchDeletions(of key: [UInt8], to end: [UInt8]? = nil) -> JSON {
-        .record([
-            "create_request": .record([
-                "key": encoded(key), "range_end": end.map(encoded),
-                "filters": .array(["NOPUT"]),
-            ])
-        ])
+        watch(["key": encoded(key), "range_end": end.map(encoded), "filters": .array(["NOPUT"])])
+    }
+
+    /// Returns a request that watches for writes of `key`.
+    static func watchWrites(of key: [UInt8]) -> JSON { watch(["key": encoded(key), "filters": .array(["NODELETE"])]) }
+
+    private static func watch(_ fields: KeyValuePairs<String, JSON?>) -> JSON {
+        .record(["create_request": .record(fields)])
     }
 
     private static func encoded(_ bytes: [UInt8]) -> JSON { .string(Base64.encode(bytes)) }

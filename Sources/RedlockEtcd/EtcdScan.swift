@@ -3,9 +3,6 @@ package import RedlockIO
 
 /// Lists the locks and values of an etcd cluster, using blocking, read-only calls.
 package enum EtcdScan {
-    /// The number of keys per page, small enough that a page of the longest job records fits into one response.
-    private static let pageKeys = 64
-
     /// Passes the keys with this prefix to `receive`, page by page. Stops early if `receive` returns false.
     ///
     /// - Returns: An error message if the scan failed; nil on success.
@@ -15,7 +12,7 @@ package enum EtcdScan {
             defer { client.end() }
             _ = try client.open()
             for folder in [EtcdKeys.locks, EtcdKeys.value([])] {
-                let wantsMore = try client.scan(prefix: folder + prefix, pageKeys: pageKeys) { pairs in
+                let wantsMore = try client.scan(prefix: folder + prefix, keysOnly: true) { pairs in
                     receive(pairs.map { Array($0.key.dropFirst(folder.count)) })
                 }
                 guard wantsMore else { break }

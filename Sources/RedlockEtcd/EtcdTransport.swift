@@ -91,10 +91,11 @@ package final class EtcdTransport: Transport {
 
     package func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) {
         let address = nodes[node].address
-        let session =
+        let makeSession = { [unowned self] in
             nodes[node].connections.current?.session.map { EtcdSession(listenerClient, beside: $0) }
-            ?? EtcdSession(listenerClient, to: address, member: address.endpoint)
-        let listener = EtcdListener(session, handler: handler)
+        }
+        let session = makeSession() ?? EtcdSession(listenerClient, to: address, member: address.endpoint)
+        let listener = EtcdListener(session, makeSession: makeSession, handler: handler)
         nodes[node].listener = listener
         listener.open()
     }

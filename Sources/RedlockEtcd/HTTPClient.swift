@@ -44,14 +44,11 @@ internal import RedlockCore
         fileprivate let number: UInt64
     }
 
-    /// The maximum size, in bytes, of a response body or of one line of a streamed response. The limit is enough for a
-    /// full batch of commands.
-    static let bodyBytes = 1 << 20
-
     /// Whether libcurl was loaded and initialized. The initialization must happen once per process.
     static let isReady = libcurlLibrary.failure == nil && libcurl.curl_global_init(Int(CURL_GLOBAL_ALL)) == CURLE_OK
 
     private let loop: EventLoop
+    private let bodyBytes: Int
     private var multi: UnsafeMutableRawPointer?
     private var requests: [RequestID: Request] = [:]
     private var identifiers: [UnsafeMutableRawPointer: RequestID] = unsafe [:]
@@ -63,7 +60,12 @@ internal import RedlockCore
     /// The time at which libcurl's timer expires, in nanoseconds of the loop's time source.
     private(set) var deadline: Int64?
 
-    init(loop: EventLoop) {
+    /// Creates a client without connections.
+    ///
+    /// - Parameter bodyBytes: The maximum size of a response body, or of one line of a streamed response. The default is
+    ///   enough for a full batch of commands.
+    init(loop: EventLoop, bodyBytes: Int = 1 << 20) {
+        self.bodyBytes = bodyBytes
         self.loop = loop
         unsafe multi = Self.isReady ? redlock_curl_multi_init(libcurl) : nil
         guard let multi = unsafe multi else { return }
@@ -107,7 +109,7 @@ extension HTTPClient {
         let id = RequestID(number: lastRequest)
         // If libcurl is out of memory, the request never completes. The node timeouts then close the connection.
         guard let multi = unsafe multi, let easy = libcurl.curl_easy_init() else { return id }
-        let request = unsafe Request(easy, line: line, completion: completion)
+        let request = unsafe Request(easy, bodyBytes: bodyBytes, line: line, completion: completion)
         unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_URL, server.url + path)
         // Stop libcurl from using signals, because signal handlers affect the whole process.
         unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_NOSIGNAL, 1)
@@ -227,6 +229,7 @@ extension HTTPClient {
         let easy: UnsafeMutableRawPointer
         private var lists: [UnsafeMutablePointer<curl_slist>] = unsafe []
         private var body: [UInt8] = []
+        private let bodyBytes: Int
         private var isTooLong = false
         /// libcurl's error buffer. It gives details that the error code lacks, such as why a certificate was rejected.
         private let cause = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
@@ -238,10 +241,11 @@ extension HTTPClient {
         let completion: (Result<Response, Failure>) -> Void
 
         init(
-            _ easy: UnsafeMutableRawPointer, line: (([UInt8]) -> Void)?,
+            _ easy: UnsafeMutableRawPointer, bodyBytes: Int, line: (([UInt8]) -> Void)?,
             completion: @escaping (Result<Response, Failure>) -> Void
         ) {
             unsafe self.easy = unsafe easy
+            self.bodyBytes = bodyBytes
             self.line = line
             self.completion = completion
             unsafe sends.initialize(to: 0)
@@ -287,7 +291,7 @@ extension HTTPClient {
 
         /// Buffers received bytes, and returns the number accepted. A short count makes libcurl abort the transfer.
         func take(_ bytes: UnsafeRawBufferPointer) -> Int {
-            guard body.count + bytes.count <= HTTPClient.bodyBytes else {
+            guard body.count + bytes.count <= bodyBytes else {
                 isTooLong = true
                 return 0
             }
@@ -302,7 +306,7 @@ extension HTTPClient {
 
         func outcome(_ result: CURLcode) -> Result<Response, Failure> {
             if isTooLong {
-                return .failure(Failure(reason: "the response is longer than \(HTTPClient.bodyBytes >> 10) KiB"))
+                return .failure(Failure(reason: "the response is longer than \(bodyBytes >> 10) KiB"))
             }
             guard result == CURLE_OK else {
                 let cause = unsafe String(cString: cause).printable

@@ -38,7 +38,7 @@ package struct ClientIdentity: Hashable, Sendable {
     /// The start time of this process, in seconds since 1970; nil if it cannot be read from /proc.
     ///
     /// Process IDs are reused, so the start time is needed to identify a process uniquely.
-    private static var startOfProcess: Int? {
+    private static let startOfProcess: Int? = {
         // The program name in `stat` is in parentheses, and may itself contain spaces and parentheses. So count the
         // fields from the last `)`: the start time (field 22) is the 20th field after it.
         guard let fields = Files.text(of: "/proc/self/stat")?.split(separator: ")").last?.split(separator: " "),
@@ -47,5 +47,5 @@ package struct ClientIdentity: Hashable, Sendable {
             let bootedAt = Int(boot.dropFirst(6))
         else { return nil }
         return bootedAt + ticks / max(sysconf(Int32(_SC_CLK_TCK)), 1)
-    }
+    }()
 }

@@ -102,6 +102,9 @@ extension EventLoop {
         if !isWoken.withLock({ exchange(&$0, with: true) }) { poller.wake() }
     }
 
+    /// Whether another iteration will run without a socket event or a timer.
+    package var hasWork: Bool { isWoken.withLock { $0 } }
+
     /// Runs an action on the loop's thread. May be called from any thread. Does nothing after ``stop()``.
     package func perform(_ action: @escaping @Sendable () -> Void) {
         actions.withLock { $0?.append(action) }
@@ -145,9 +148,11 @@ extension EventLoop {
         unsafe withUnsafeTemporaryAllocation(of: Poller.Event.self, capacity: Self.eventsPerIteration) { buffer in
             while !isStopped {
                 unsafe serve(wait(buffer, blocks: true), buffer: buffer)
+                time.setRunning(true, of: self)
                 isWoken.withLock { $0 = false }
                 for action in takeActions() { action() }
                 onIteration()
+                time.setRunning(false, of: self)
             }
         }
     }

@@ -7,6 +7,7 @@ package struct MachineTime: TimeSource {
     package var timing: Timing { Timing() }
 
     package func attach(_ loop: EventLoop) {}
+    package func setRunning(_ isRunning: Bool, of loop: EventLoop) {}
     package func detach(_ loop: EventLoop) {}
     package func setTimer(of loop: EventLoop, at time: Int64) { loop.setSystemTimer(at: time) }
 

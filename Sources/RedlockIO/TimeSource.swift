@@ -16,6 +16,8 @@ package protocol TimeSource: Sendable {
     func attach(_ loop: EventLoop)
     /// Called when a loop has stopped.
     func detach(_ loop: EventLoop)
+    /// Called on the loop's thread, before and after the actions of each iteration.
+    func setRunning(_ isRunning: Bool, of loop: EventLoop)
     /// Sets the timer of a loop to a value of ``nanoseconds``. Called on the loop's thread.
     func setTimer(of loop: EventLoop, at time: Int64)
 

@@ -69,43 +69,61 @@ extension JSON {
 // MARK: - Writing
 
 extension JSON {
+    /// The value on one line, without spaces. Unprintable characters are escaped, because a terminal may show them.
+    package var text: String { written(keeping: \.isPrintable) }
+
     /// The ``text`` with all non-ASCII characters escaped.
-    package var ascii: String {
-        text.utf16.reduce(into: "") { result, unit in
-            result += unit < 0x80 ? String(Unicode.Scalar(UInt8(unit))) : Self.escape(unit)
-        }
+    package var ascii: String { written { _ in false } }
+
+    /// Returns the value as text.
+    ///
+    /// - Parameter isKept: Whether a character outside printable ASCII needs no escape.
+    private func written(keeping isKept: (Unicode.Scalar) -> Bool) -> String {
+        var bytes: [UInt8] = []
+        write(to: &bytes, keeping: isKept)
+        return String(decoding: bytes, as: UTF8.self)
     }
 
-    private static func escape(_ unit: UInt16) -> String { "\\u" + ("000" + String(unit, radix: 16)).suffix(4) }
-
-    /// The value on one line, without spaces.
-    package var text: String {
+    private func write(to bytes: inout [UInt8], keeping isKept: (Unicode.Scalar) -> Bool) {
         switch self {
-        case .null: "null"
-        case .bool(let value): String(value)
-        case .number(let value): String(value)
-        case .decimal(let value): String(value)
-        case .string(let value): Self.quoted(value)
-        case .array(let elements): "[" + elements.map(\.text).joined(separator: ",") + "]"
+        case .null: bytes += "null".utf8
+        case .bool(let value): bytes += String(value).utf8
+        case .number(let value): bytes += String(value).utf8
+        case .decimal(let value): bytes += String(value).utf8
+        case .string(let value): Self.quote(value, to: &bytes, keeping: isKept)
+        case .array(let elements):
+            bytes.append(UInt8(ascii: "["))
+            for (index, element) in elements.enumerated() {
+                if index > 0 { bytes.append(UInt8(ascii: ",")) }
+                element.write(to: &bytes, keeping: isKept)
+            }
+            bytes.append(UInt8(ascii: "]"))
         case .object(let members):
-            "{" + members.map { Self.quoted($0.key) + ":" + $0.value.text }.joined(separator: ",") + "}"
+            bytes.append(UInt8(ascii: "{"))
+            for (index, member) in members.enumerated() {
+                if index > 0 { bytes.append(UInt8(ascii: ",")) }
+                Self.quote(member.key, to: &bytes, keeping: isKept)
+                bytes.append(UInt8(ascii: ":"))
+                member.value.write(to: &bytes, keeping: isKept)
+            }
+            bytes.append(UInt8(ascii: "}"))
         }
     }
 
-    private static func quoted(_ string: String) -> String {
-        var text = "\""
+    private static func quote(_ string: String, to bytes: inout [UInt8], keeping isKept: (Unicode.Scalar) -> Bool) {
+        bytes.append(UInt8(ascii: "\""))
         for scalar in string.unicodeScalars {
             switch scalar {
-            case "\"": text += "\\\""
-            case "\\": text += "\\\\"
-            case "\n": text += "\\n"
-            case "\t": text += "\\t"
-            case _ where !scalar.isPrintable:
-                // Escape unprintable characters, because the output may be shown on a terminal.
-                for unit in UTF16.encode(scalar)! { text += escape(unit) }
-            default: text.unicodeScalars.append(scalar)
+            case "\"": bytes += #"\""#.utf8
+            case "\\": bytes += #"\\"#.utf8
+            case "\n": bytes += #"\n"#.utf8
+            case "\t": bytes += #"\t"#.utf8
+            case " "..."~": bytes.append(UInt8(scalar.value))
+            case _ where isKept(scalar): bytes += String(scalar).utf8
+            default:
+                for unit in scalar.utf16 { bytes += ("\\u" + ("000" + String(unit, radix: 16)).suffix(4)).utf8 }
             }
         }
-        return text + "\""
+        bytes.append(UInt8(ascii: "\""))
     }
 }

@@ -85,7 +85,8 @@ extension StoredKeys {
             let name = taken
                 ?? resources.firstIndex(where: { entry(at: 0, of: $0, before: command.order, wall: wall) != nil })
         else { return nil }
-        let blocker: Blocker = taken == nil ? .waiter : resources.count == 1 ? .holder : .name(UInt8(name))
+        let blocker: Blocker =
+            resources.count > 1 ? .name(UInt8(name), isReserved: taken == nil) : taken == nil ? .waiter : .holder
         for resource in resources {
             let waitsHere = resource == resources[name]
             if waitsHere { join(command, resource: resource, at: wall) } else { leave(command, resource: resource) }
@@ -100,6 +101,7 @@ extension StoredKeys {
     private mutating func set(_ entry: Entry, resources: [Int]) {
         for resource in resources {
             recordChange(resource)
+            if !hasQueues, held(resource) == nil { published.append((resource, .taken)) }
             keys[resource] = entry
         }
     }

@@ -33,13 +33,13 @@ extension Answer {
         switch text(0) {
         case "low": return integer(1).map { .tooLow($0) }
         case "held": blocker = .holder
-        case "waiter": blocker = .waiter
+        case "waiter": blocker = integer(4).map { .name(UInt8(clamping: $0), isReserved: true) } ?? .waiter
         case "name": blocker = .name(UInt8(clamping: integer(4) ?? 0))
         case "permit": blocker = .permitTaken(free: (text(4) ?? "").utf8.map { $0 == UInt8(ascii: "1") })
         default: return nil
         }
         guard let time = integer(1), let owner = text(2), let ahead = integer(3) else { return nil }
-        let isOurFormat = blocker == .waiter || owner.hasPrefix("redlock:")
+        let isOurFormat = text(0) == "waiter" || owner.hasPrefix("redlock:")
         return .refused(
             blocker, remaining: time == -1 ? .forever : Nanoseconds(clampingMilliseconds: time),
             owner: OwnerID(owner.utf8) ?? (isOurFormat ? .anonymous : .foreign),

@@ -1,25 +1,24 @@
 package import RedlockCore
 
-/// A batch of consecutive `release` commands or `extend` commands that differ only in key and owner ID. The batch is
+/// A batch of consecutive `extend` commands, or of `release` commands for exclusive locks. The batch is
 /// sent as a single script, which is much cheaper for the server than one script per command.
 package struct BatchScript {
     /// The allowed number of commands in a batch. One or two commands are sent without a batch.
     package static let lengths = 3...64
 
-    /// The properties that all commands in one batch must share.
-    package struct Form: Equatable {
-        /// The new TTL for a batch of extend commands; nil for a batch of releases.
-        let milliseconds: Int64?
+    /// The operation that all commands in one batch share.
+    package enum Form {
+        case extend, release
 
         /// Determines which kind of batch a command can join. Returns nil if the command cannot be batched.
         ///
         /// Only `EVALSHA` commands are batched. An `EVAL` command may be the retry after a failed batch, and another
         /// batch could fail in the same way.
         package init?(_ command: borrowing Command) {
-            guard case .digest = command.scriptMode, case .exclusive = command.mode else { return nil }
+            guard case .digest = command.scriptMode else { return nil }
             switch command.verb {
-            case .extend(let time): milliseconds = time
-            case .release(.nothing) where command.entry == nil: milliseconds = nil
+            case .extend: self = .extend
+            case .release(.nothing) where command.mode == .exclusive && command.entry == nil: self = .release
             default: return nil
             }
         }

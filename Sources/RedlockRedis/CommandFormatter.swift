@@ -71,8 +71,7 @@ package struct CommandFormatter {
             add(String(milliseconds))
         case .extend(let milliseconds):
             add(Script.extend, keys: names, for: command)
-            add(command.ownerID)
-            add(String(milliseconds))
+            addExtension(of: command, by: milliseconds)
         case .repair(let milliseconds):
             add(Script.repair, keys: names, for: command)
             addValue(command)
@@ -85,10 +84,8 @@ package struct CommandFormatter {
     }
 
     private mutating func addShared(_ verb: Verb, of command: Command) {
-        let names = [
-            command.key, Command.SideKey.holders.beside(command.key), Command.SideKey.queue.beside(command.key),
-        ]
-        let permit = if case .permit(let permit, _) = command.mode { String(permit) } else { "r" }
+        let names = Self.heldKeys(of: command) + [Command.SideKey.queue.beside(command.key)]
+        let permit = Self.permit(of: command)
         switch verb {
         case .acquire(let milliseconds, _):
             add(Script.acquireShared, keys: names, for: command)
@@ -99,13 +96,31 @@ package struct CommandFormatter {
             addRequest(command)
             add(command.isForeign ? "?" : permit)
         case .extend(let milliseconds), .repair(let milliseconds):
-            // Leave out the wait queue's key, which may not exist. During a slot migration, a cluster rejects a script
-            // if one of the script's keys does not exist.
-            add(Script.extendShared, keys: names.dropLast(), for: command)
-            addValue(command)
-            add([Want(command.mode).description, String(milliseconds), permit] + (command.setsKey ? ["repair"] : []))
+            add(Script.extendShared, keys: Self.heldKeys(of: command), for: command)
+            addExtension(of: command, by: milliseconds)
+            if command.setsKey { add("repair") }
         case .raise, .release: preconditionFailure("\(verb) is not supported for \(command.mode)")
         }
+    }
+
+    /// Returns the keys that a renewal needs. The wait queue's key is not among them, because it may not exist. During a
+    /// slot migration, a cluster rejects a script if one of the script's keys does not exist.
+    private static func heldKeys(of command: Command) -> [[UInt8]] {
+        command.mode.hasSharedHolders ? [command.key, Command.SideKey.holders.beside(command.key)] : command.names
+    }
+
+    private static func permit(of command: Command) -> String {
+        if case .permit(let permit, _) = command.mode { String(permit) } else { "r" }
+    }
+
+    /// Adds the two arguments of ``Script/extend``, or the four of ``Script/extendShared``.
+    private mutating func addExtension(of command: Command, by milliseconds: Int64) {
+        guard command.mode.hasSharedHolders else {
+            add(command.ownerID)
+            return add(String(milliseconds))
+        }
+        addValue(command)
+        add([Want(command.mode).description, String(milliseconds), Self.permit(of: command)])
     }
 
     /// Adds ARGV 1 to 5, the arguments that ``Script/queueHelpers`` expects.
@@ -140,17 +155,19 @@ package struct CommandFormatter {
         add(scratch)
     }
 
-    /// Encodes a batch as one script call. KEYS are the lock keys. A batch of releases also passes the keys of the wait
-    /// queues, after the lock keys. All owner IDs are concatenated in one argument.
+    /// Encodes a batch as one script call.
     mutating func format(_ batch: BatchScript) -> [UInt8] {
-        guard let form = batch.form else { preconditionFailure("a batch script must not be empty") }
         begin()
-        if let milliseconds = form.milliseconds {
+        switch batch.commands[0].verb {
+        case .extend(let milliseconds)
+        where batch.commands.allSatisfy { $0.mode == .exclusive && $0.verb == .extend(milliseconds: milliseconds) }:
             add(Script.extendBatch, as: .source, keyCount: batch.commands.count)
             for command in batch.commands { add(command.key) }
             addOwnerIDs(of: batch)
             add(String(milliseconds))
-        } else {
+        case .extend:
+            addMixedExtensions(batch.commands)
+        default:
             add(Script.releaseBatch, as: .source, keyCount: 2 * batch.commands.count)
             for command in batch.commands { add(command.key) }
             for command in batch.commands { addQueue(of: command.key) }
@@ -158,6 +175,18 @@ package struct CommandFormatter {
             add("")
         }
         return end()
+    }
+
+    private mutating func addMixedExtensions(_ commands: [Command]) {
+        let keys = commands.map(Self.heldKeys)
+        add(Script.extendMixedBatch, as: .source, keyCount: keys.joined().count)
+        for key in keys.joined() { add(key) }
+        for (command, keys) in zip(commands, keys) {
+            guard case .extend(let milliseconds) = command.verb else { preconditionFailure("not a renewal") }
+            let (script, arguments) = command.mode.hasSharedHolders ? ("2", "4") : ("1", "2")
+            add([script, String(keys.count), arguments])
+            addExtension(of: command, by: milliseconds)
+        }
     }
 
     private mutating func addOwnerIDs(of batch: BatchScript) {

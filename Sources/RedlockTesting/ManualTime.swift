@@ -4,11 +4,32 @@ internal import RedlockPlatform
 
 /// A clock that moves only when a test advances it. The timers of the event loops that use this clock fire at each
 /// deadline along the way.
+///
+/// A day has more than 86,400 deadlines, and a change of threads at each would take most of a test's time. The rule:
+/// *while a call of ``advance(by:)`` waits, the loop that finishes its work last moves the clock to the next deadline.*
 package final class ManualTime: TimeSource {
     private struct Sleeper {
         let loop: EventLoop
-        var wakeAt: Int64
+        var wakeAt = Int64.max
+        var isRunning = false
+        /// The number of the loop's iterations since the clock last moved.
+        var iterations = 0
+
+        /// Whether the loop may still change its next deadline. A loop that other tasks keep busy holds the clock only
+        /// for a few iterations.
+        var holdsClock: Bool { iterations < ManualTime.iterationsPerInstant && (isRunning || loop.hasWork) }
     }
+
+    /// A call of ``advance(by:)`` that waits for the loops.
+    private struct Advance {
+        let target: Int64
+        /// The caller, if it is the body of a job. The clock must not wait for it.
+        let task: PacedTask?
+        /// Resumed with true at the target, and with false if a task holds the clock.
+        let caller: CheckedContinuation<Bool, Never>
+    }
+
+    private static let iterationsPerInstant = 64
 
     private struct State {
         var now: Int64 = 1_000_000_000_000
@@ -18,6 +39,7 @@ package final class ManualTime: TimeSource {
         var tasks: [PacedTask] = []
         /// The number of running calls of ``atOneInstant(_:)``.
         var openSteps = 0
+        var advances: [Advance] = []
     }
 
     private let state = Locked(State())
@@ -46,15 +68,49 @@ package final class ManualTime: TimeSource {
     package func advance(by nanoseconds: Int64) async {
         precondition(nanoseconds >= 0, "time cannot move backwards")
         let target = self.nanoseconds + nanoseconds
-        while true {
-            // Wait for each event loop to finish its iteration, so that its next deadline is known. This task may have
-            // been resumed in the middle of an iteration, before the loop set that deadline.
-            for loop in loops { await loop.finishIteration() }
+        repeat {
             await waitForTasks()
             while state.withLock({ $0.openSteps > 0 }) { await Task.yield() }
-            let due = takeDue(until: target)
-            for loop in due.loops { await loop.fireTimer() }
-            if due.isLast { return await waitForTasks() }
+        } while await !runLoops(until: target)
+        for loop in loops { await loop.fireTimer() }
+        await waitForTasks()
+    }
+
+    /// Lets the loops move the clock. Returns false if they have stopped before the target, because of a task.
+    private func runLoops(until target: Int64) async -> Bool {
+        await withCheckedContinuation { caller in
+            state.withLock { state in
+                for id in state.sleepers.keys { state.sleepers[id]?.iterations = 0 }
+                state.advances.append(Advance(target: target, task: PacedTask.current, caller: caller))
+                Self.step(&state)
+            }
+        }
+    }
+
+    /// Moves the clock to the next deadline and fires those timers, unless a loop is still working. No iteration can
+    /// begin or end meanwhile, because the state is locked.
+    private static func step(_ state: inout State) {
+        while let advance = state.advances.last, !state.sleepers.values.contains(where: \.holdsClock) {
+            let isHeldByTask = state.tasks.contains { $0 !== advance.task && $0.holdsClock(since: .now) }
+            guard !isHeldByTask, state.openSteps == 0 else {
+                state.advances.removeLast().caller.resume(returning: false)
+                continue
+            }
+            // A task may have posted a message just before it was suspended.
+            if !state.tasks.isEmpty, state.sleepers.values.contains(where: \.holdsClock) { return }
+            let next = state.sleepers.values.reduce(Int64.max) { min($0, $1.wakeAt) }
+            state.now = max(state.now, min(next, advance.target))
+            guard next <= advance.target else {
+                state.advances.removeLast().caller.resume(returning: true)
+                continue
+            }
+            for (id, sleeper) in state.sleepers {
+                state.sleepers[id]?.iterations = 0
+                guard sleeper.wakeAt == next else { continue }
+                state.sleepers[id]?.wakeAt = .max
+                sleeper.loop.perform { sleeper.loop.expireTimer() }
+            }
+            return
         }
     }
 
@@ -76,33 +132,32 @@ package final class ManualTime: TimeSource {
     }
 
     private var loops: [EventLoop] { state.withLock { $0.sleepers.values.map(\.loop) } }
-
-    /// Advances the time to the earliest deadline, and returns the loops that are due. If no deadline is left before
-    /// the target, advances to the target and returns all loops.
-    private func takeDue(until target: Int64) -> (loops: [EventLoop], isLast: Bool) {
-        state.withLock { state in
-            let next = state.sleepers.values.map(\.wakeAt).min() ?? .max
-            state.now = max(state.now, min(next, target))
-            guard next <= target else { return (state.sleepers.values.map(\.loop), true) }
-            let due = state.sleepers.values.filter { $0.wakeAt <= next }.map(\.loop)
-            for loop in due { state.sleepers[ObjectIdentifier(loop)]?.wakeAt = .max }
-            return (due, false)
-        }
-    }
 }
 
 // MARK: - Event loops
 
 extension ManualTime {
     package func attach(_ loop: EventLoop) {
-        state.withLock { $0.sleepers[ObjectIdentifier(loop)] = Sleeper(loop: loop, wakeAt: .max) }
+        state.withLock { $0.sleepers[ObjectIdentifier(loop)] = Sleeper(loop: loop) }
     }
 
     package func detach(_ loop: EventLoop) {
-        let sleeper = state.withLock { $0.sleepers.removeValue(forKey: ObjectIdentifier(loop)) }
+        let sleeper = state.withLock { state in
+            defer { Self.step(&state) }
+            return state.sleepers.removeValue(forKey: ObjectIdentifier(loop))
+        }
         // `sleeper` may hold the last reference to the loop. Keep it alive until here, so that the loop is not
         // deallocated while the mutex is locked.
         _ = sleeper
+    }
+
+    package func setRunning(_ isRunning: Bool, of loop: EventLoop) {
+        state.withLock { state in
+            state.sleepers[ObjectIdentifier(loop)]?.isRunning = isRunning
+            guard !isRunning else { return }
+            state.sleepers[ObjectIdentifier(loop)]?.iterations += 1
+            Self.step(&state)
+        }
     }
 
     package func setTimer(of loop: EventLoop, at time: Int64) {

@@ -35,10 +35,13 @@ enum BenchCommand {
                 On your nodes, its keys begin with redlock-bench: and are released.
                 """,
             run: { try await run(BenchArguments($0)) })
+        let subcommands = [
+            bench, FeatureBench.subcommand, Budget.subcommand, Budget.cyclesSubcommand, Workload.subcommand,
+            FeatureCost.subcommand,
+        ]
         let program = Program(
-            "redlock-bench", summary: bench.summary, version: version, notes: "",
-            subcommands: [bench, Budget.subcommand, Budget.cyclesSubcommand])
-        let isNamed = ["run", "budget", "cycles", "help"].map { [UInt8]($0.utf8) }.contains(words.first ?? [])
+            "redlock-bench", summary: bench.summary, version: version, notes: "", subcommands: subcommands)
+        let isNamed = (subcommands.map(\.name) + ["help"]).map { [UInt8]($0.utf8) }.contains(words.first ?? [])
         let code = try await program.run(isNamed ? words : [[UInt8](bench.name.utf8)] + words)
         Console.flush()
         exit(code)

@@ -101,7 +101,7 @@ extension BenchReport {
     }
 
     /// The value as text, with this number of digits after the point.
-    private static func text(_ value: Double, _ digits: Int = 2) -> String {
+    static func text(_ value: Double, _ digits: Int = 2) -> String {
         let scale = digits == 0 ? 1.0 : 100.0
         let scaled = (value * scale).rounded()
         guard scaled.isFinite, abs(scaled) < 1e15 else { return "-" }

@@ -4,6 +4,8 @@ import RedlockServers
 import RedlockTestSupport
 import Testing
 
+@testable import RedlockSimulation
+
 @Suite("Shrinking a user's run", .throttled(.computation))
 struct ShrinkTests {
     @Test(
@@ -25,5 +27,12 @@ struct ShrinkTests {
             #expect(try #require(await simulator.result(command).count(result)) > 0)
         }
         #expect(try await simulator("shrink \(run)").text == text)
+    }
+
+    @Test("cuts a long run short with its first tries")
+    func shortensFirst() throws {
+        let text = "nodes 1\nlock textbook\nduration 10m\nevery 20s kill node any for 2s"
+        let small = try RunDescription(text: text).shrunk(showing: .failedRequest, budget: 2)
+        #expect(try small.faults.count == 1 && small.duration() < 120 * Format.second)
     }
 }

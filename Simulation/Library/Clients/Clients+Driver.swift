@@ -68,9 +68,8 @@ extension Clients {
         case .unsubscribe(let key, let node):
             subscribe(false, key: key, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
         case .send(let command, let node):
-            send(
-                command, from: client, to: node, attempt: attempt(of: command, client: client, timeline: &timeline),
-                network: &network, timeline: &timeline)
+            let attempt = attempt(of: command, client: client, timeline: &timeline)
+            send(command, from: client, to: node, attempt: attempt, network: &network, timeline: &timeline)
         case .endParts(let parts): processes[client].votes.inFlight -= parts.count
         case .awaitVotes: processes[client].votes.areAwaited = true
         case .report(let report):

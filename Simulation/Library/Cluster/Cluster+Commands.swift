@@ -179,7 +179,8 @@ extension Answer {
         switch self {
         case .granted: "granted"
         case .tooLow(let highest): "granted, but its fencing counter is \(highest)"
-        case .refused(.waiter, _, _, let ahead): "refused, behind \(ahead) in the queue"
+        case .refused(.waiter, _, _, let ahead), .refused(.name(_, isReserved: true), _, _, let ahead):
+            "refused, behind \(ahead) in the queue"
         case .refused(_, let remaining, _, _):
             "refused" + (remaining.map { " for \($0.millisecondsRoundedUp) ms" } ?? "")
         case .missing: "missing"

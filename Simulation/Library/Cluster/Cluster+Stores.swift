@@ -47,11 +47,9 @@ extension Cluster {
 
     /// How long a message to waiting clients takes longer than on Redis; nil if the store does not send it.
     mutating func noticeDelay(_ message: Channel.Message, on node: Int) -> Int64? {
-        let isFree = message == .free
         switch nodes[node].store {
-        case .redis, .postgresql: return 0
-        case .mariadb: return isFree ? nodes[node].memoryRandom.below(SimulationOptions.pollingTime) : nil
-        case .etcd: return isFree ? 0 : nil
+        case .redis, .postgresql, .etcd: return 0
+        case .mariadb: return message == .free ? nodes[node].memoryRandom.below(SimulationOptions.pollingTime) : nil
         }
     }
 }

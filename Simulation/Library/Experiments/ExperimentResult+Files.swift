@@ -20,10 +20,7 @@ extension ExperimentResult {
     package func timeline(of row: Row) throws -> File? {
         try row.example.map { example in
             let description = try experiment.shrunkRun(example.run, showing: example.symptom)
-            var simulation = Simulation(try description.schedule(), tracing: true)
-            let outcome = simulation.run()
-            let report = RunReport(
-                simulation.schedule, outcome: outcome, trace: simulation.trace, command: description.command())
+            let report = RunReport(drawing: try description.schedule(), command: description.command())
             return (timelineName(ofRun: example.run), report.html)
         }
     }

@@ -30,6 +30,12 @@ extension RunDescription {
             description = candidate
             return true
         }
+        // Shorten the run first, because each of the later tries costs a whole run.
+        for count in [0] + sequence(first: 1, next: { 2 * $0 }).prefix(while: { $0 <= description.faults.count }) {
+            var candidate = description.setting("duration", to: nil)
+            candidate.faults = Array(description.faults.prefix(count))
+            if try candidate.duration() >= description.duration() || keep(candidate) { break }
+        }
         // A removal shifts later events, which can make another fault needless.
         var before: Int
         repeat {

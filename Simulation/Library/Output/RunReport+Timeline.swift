@@ -42,11 +42,11 @@ extension RunReport {
         let marks = violations.map {
             Span(kind: "violation", lane: "faults", from: $0.at, to: $0.at, text: $0.text, resource: $0.resource)
         }
-        let focus = outcome.headline?.at ?? outcome.firstLoss?.at ?? schedule.faults.first?.at ?? 0
+        let focus = outcome.focus(in: schedule)
         let nearest = spans.sorted { max($0.from - focus, focus - $0.to) < max($1.from - focus, focus - $1.to) }
             .prefix(Self.spanLimit)
         let note =
-            spans.count > Self.spanLimit
+            isTraceCut || spans.count > Self.spanLimit
             ? "<b>This run is long, so leases and keys are drawn only around \(Format.seconds(focus)).</b>" : ""
         let drawn = (marks + faultSpans + nearest).sorted { $0.from < $1.from }
         let worst = ["violation", "overlap", "stale-write", "fenced-write", "loss", "failure", "lease"]

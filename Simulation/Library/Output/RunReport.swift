@@ -10,6 +10,8 @@ package struct RunReport: Sendable {
     package let schedule: FaultSchedule
     package let outcome: Outcome
     package let trace: [TraceRecord]
+    /// Whether the trace is only a part of a long run.
+    var isTraceCut = false
     /// The command line that repeats the run.
     let command: String
 

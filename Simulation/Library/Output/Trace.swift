@@ -59,6 +59,9 @@ package struct TraceRecord: Hashable, Sendable {
         self.text = text
     }
 
+    /// The record as a line of a trace file.
+    package var line: String { json.text + "\n" }
+
     /// Everything counts from 1 here, as in messages.
     package var json: JSON {
         func present(_ number: Int) -> JSON? { number < 0 ? nil : JSON(number + 1) }

@@ -62,13 +62,18 @@ package struct Simulation {
     }
 
     /// Runs to the end, and returns the outcome.
-    package mutating func run() -> Outcome { Mutant.activating(clients.mutant) { runEvents() } }
+    ///
+    /// - Parameter receive: Gets each record of the trace, which is then not kept in ``trace``.
+    package mutating func run(tracingTo receive: ((TraceRecord) -> Void)? = nil) -> Outcome {
+        Mutant.activating(clients.mutant) { runEvents(tracingTo: receive) }
+    }
 
-    private mutating func runEvents() -> Outcome {
+    private mutating func runEvents(tracingTo receive: ((TraceRecord) -> Void)?) -> Outcome {
         cluster.recordBeginning(&timeline)
         clients.begin(&network, timeline: &timeline)
         while let event = timeline.next() {
             handle(event)
+            if let receive { timeline.drainTrace(into: receive) }
             if stopsAtViolation, timeline.isViolated { timeline.isOver = true }
             if timeline.outcome.events >= stepLimit {
                 clients.endWithoutProgress(
@@ -77,6 +82,7 @@ package struct Simulation {
             }
         }
         finish()
+        if let receive { timeline.drainTrace(into: receive) }
         return timeline.outcome
     }
 

@@ -68,6 +68,12 @@ struct Timeline: Sendable {
                 value: value, text: text()))
     }
 
+    /// Passes on the records of the trace so far, and forgets them.
+    mutating func drainTrace(into receive: (TraceRecord) -> Void) {
+        for record in records { receive(record) }
+        records.removeAll(keepingCapacity: true)
+    }
+
     /// Mixes two numbers into the run's hash. Two runs with the same hash did the same.
     @inline(__always)
     mutating func mix(_ one: UInt64, _ other: UInt64) {

@@ -1,4 +1,4 @@
-// The command, the simulator and the tests observe more kinds of events than users do. `published` converts their
+// The command, the simulator and the tests observe more kinds of events than users do. `publish` converts their
 // events to those of the public API.
 
 // MARK: - Kinds that are not published
@@ -88,24 +88,23 @@ extension Redlock.Event.Kind {
 }
 
 extension Redlock.Event {
-    /// This event as users see it, with the same severity; nil if its kind is not published.
-    var published: Self? {
-        var event = self
-        event.severity = severity
+    /// Converts this event to what users see, with the same severity. Returns false if its kind is not published.
+    mutating func publish() -> Bool {
+        assignedSeverity = severity
         switch kind {
         case .queued, .attempt, .fencingTokenRaised, .retry, .renewed, .repaired, .releaseDropped:
-            return nil
-        case .dropped, .minimumHoldLost: event.kind = .releaseFailed
-        case .runDelayed: event.kind = .stillWaiting
+            return false
+        case .dropped, .minimumHoldLost: kind = .releaseFailed
+        case .runDelayed: kind = .stillWaiting
         case .runSkipped:
-            event.kind = .runFailed
-            event.reason = reason.map { "skipped: \($0)" }
-        case .nodeConnected, .nodeResponsive: event.kind = .nodeAvailable
-        case .nodeDisconnected, .nodeStalled: event.kind = .nodeUnavailable
+            kind = .runFailed
+            reason = reason.map { "skipped: \($0)" }
+        case .nodeConnected, .nodeResponsive: kind = .nodeAvailable
+        case .nodeDisconnected, .nodeStalled: kind = .nodeUnavailable
         case .nodeExpiresEarly, .sameServer, .nodeUnverified, .nodeEvicts, .credentialsFailed, .notificationsDenied:
-            event.kind = .nodeMisconfigured
+            kind = .nodeMisconfigured
         default: break
         }
-        return event
+        return true
     }
 }

@@ -1,22 +1,45 @@
-internal import RedlockPlatform
-
 extension Redlock {
     /// The events of a client, for logs and metrics. The sequence ends after ``Redlock/shutdown()``. Iterate over it
     /// once.
     ///
     /// A slow reader never delays a lock. If the buffer is full, the oldest event is dropped and counted.
     public struct Events: AsyncSequence, Sendable {
-        fileprivate let stream: AsyncStream<Event>
-        fileprivate let dropped: Locked<Int>
-        fileprivate let observers: Observers
+        /// The iterator of the events.
+        public struct AsyncIterator: AsyncIteratorProtocol {
+            fileprivate let subscription: Subscription
+
+            /// Returns the next event; nil after the last event of a client that has shut down, or of a cancelled task.
+            public mutating func next(isolation actor: isolated (any Actor)?) async -> Event? {
+                await subscription.buffer.next(isolation: actor)
+            }
+
+            /// Returns the next event; nil after the last event of a client that has shut down, or of a cancelled task.
+            public mutating func next() async -> Event? { await next(isolation: nil) }
+        }
+
+        /// Fills a buffer for as long as somebody could read it.
+        fileprivate final class Subscription: Sendable {
+            let buffer: EventBuffer
+            let observers: Observers
+
+            init(_ buffer: EventBuffer, to observers: Observers) {
+                self.buffer = buffer
+                self.observers = observers
+                observers.add(buffer)
+            }
+
+            deinit { observers.remove(buffer) }
+        }
+
+        fileprivate let subscription: Subscription
 
         /// The number of events dropped so far because they were not read in time.
-        public var droppedCount: Int { dropped.withLock { $0 } }
+        public var droppedCount: Int { subscription.buffer.droppedCount }
 
         /// Returns the iterator. From now on, the client writes nothing to standard error.
-        public func makeAsyncIterator() -> AsyncStream<Event>.Iterator {
-            observers.stopWarningLog()
-            return stream.makeAsyncIterator()
+        public func makeAsyncIterator() -> AsyncIterator {
+            subscription.observers.stopWarningLog()
+            return AsyncIterator(subscription: subscription)
         }
     }
 
@@ -34,27 +57,14 @@ extension Redlock {
     ///
     /// - Parameter limit: The maximum number of unread events to buffer; at least 1. Default 4,096.
     public func events(bufferingNewest limit: Int = 4_096) -> Events {
-        let (stream, continuation) = AsyncStream<Event>.makeStream(bufferingPolicy: .bufferingNewest(max(limit, 1)))
-        let dropped = Locked(0)
-        let observers = driver.observers
-        let incidents = Locked(Incidents())
-        let id = observers.add { [clock = driver.clock] in
-            var event = $0
-            let end = incidents.withLock { $0.record(&event, at: clock.now()) }
-            for case let next? in [end, event.published] {
-                if case .dropped = continuation.yield(next) { dropped.withLock { $0 += 1 } }
-            }
-        } ending: {
-            continuation.finish()
-        }
-        continuation.onTermination = { _ in observers.remove(id) }
-        return Events(stream: stream, dropped: dropped, observers: observers)
+        let buffer = EventBuffer(limit: max(limit, 1), clock: driver.clock)
+        return Events(subscription: Events.Subscription(buffer, to: driver.observers))
     }
 
     /// Adds an observer of all events, including the unpublished kinds. It replaces the log on standard error. It runs
     /// on the event loop, and so must not block.
     package func observe(_ observer: @escaping @Sendable (Event) -> Void) {
         driver.observers.stopWarningLog()
-        _ = driver.observers.add(observer)
+        driver.observers.add(observer)
     }
 }

@@ -60,8 +60,9 @@ struct Incidents {
 
     /// Records an event, and lowers its severity if it repeats a failure. Returns the event `recovered` if this event
     /// ends an incident.
-    mutating func record(_ event: inout Redlock.Event, at now: Instant) -> Redlock.Event? {
-        guard let operation = event.operation else { return nil }
+    mutating func record(_ event: inout Redlock.Event, at time: @autoclosure () -> Instant) -> Redlock.Event? {
+        guard let operation = event.operation, !open.isEmpty || event.severity >= .warning else { return nil }
+        let now = time()
         guard event.severity < .warning else {
             if !open[operation, default: Incident()].recordFailure(Cause(event), at: now) { event.severity = .debug }
             return nil

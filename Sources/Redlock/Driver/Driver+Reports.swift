@@ -3,7 +3,10 @@ internal import RedlockCore
 // Converts the engine's reports to events.
 
 extension Driver {
-    func observe(_ event: Redlock.Event) { observers.tell(event) }
+    func observe(_ event: Redlock.Event) {
+        observers.tell(event)
+        observers.wakeReaders()
+    }
 
     /// Creates the event for an internal error: the timer keeps firing, but the engine makes no progress.
     ///

@@ -106,6 +106,8 @@ final class Driver: @unchecked Sendable {
     /// when that node replies, fails or times out.
     private let votesInFlight = DispatchGroup()
     private var awaitsVotes = false
+    /// Whether the engine has reported events in this loop iteration. Their readers are woken at its end.
+    private var hasNewEvents = false
     /// After the loop has stopped, a thread must hold this mutex to handle messages.
     private let afterClose = Locked(())
     private var isStarted = false
@@ -179,6 +181,7 @@ extension Driver {
         inbox.withLock { $0.take(at: clock.now(), into: &messages) }
         if !messages.isEmpty { handleMessages() }
         endIteration()
+        if exchange(&hasNewEvents, with: false) { observers.wakeReaders() }
         random.discard()
     }
 
@@ -378,7 +381,9 @@ extension Driver {
         case .answer(let answer):
             self.answer(answer)
         case .report(let report):
-            if let event = event(for: report) { observe(event) }
+            guard let event = event(for: report) else { return }
+            observers.tell(event)
+            hasNewEvents = true
         case .closed:
             close()
         }

@@ -55,7 +55,8 @@ final class WarningLog: Sendable {
 
     /// Writes the event if it is a warning or an error. Never blocks.
     func write(_ event: Redlock.Event) {
-        guard event.severity >= .warning, let event = event.published else { return }
+        var event = event
+        guard event.severity >= .warning, event.publish() else { return }
         let (isFirst, isAdmitted) = quotas.withLock { ($0.isEmpty, $0[event.kind, default: Quota()].admit(event)) }
         if isAdmitted { add(event) }
         if isFirst { startPeriod() }

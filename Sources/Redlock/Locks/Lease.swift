@@ -45,7 +45,7 @@ extension Redlock {
 
         package static let idDigits = 12
 
-        static func id(of ownerID: OwnerID) -> String { String(ownerID.description.prefix(idDigits)) }
+        static func id(of ownerID: OwnerID) -> String { String(Substring(ownerID.description.utf8.prefix(idDigits))) }
 
         deinit {
             guard !state.releaseBegun else { return }

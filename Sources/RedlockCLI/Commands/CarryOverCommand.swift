@@ -15,7 +15,7 @@ enum CarryOverCommand {
             Specify both node lists: REDLOCK_NODES='old,old,old | new,new,new'.
             Records and holds are copied to every node that lacks them, old or new.
             Specify a single list to populate an empty replacement server.
-            Scans all keys unless RESOURCE is given. Safe to run again.
+            Copies everything unless RESOURCE is given. Safe to run again.
             exit: 0 everything was copied, 64 wrong arguments, 69 incomplete
             """,
         run: { try await run($0) })
@@ -36,18 +36,16 @@ enum CarryOverCommand {
             let named = arguments.operands
             for name in named { _ = try readOnlyClient.redlock.configuration.key(of: Resource(bytes: name)) }
             let found = try await readOnlyClient.search(
-                named.count == 1 ? named[0] : [], limit: limit, within: searchTime, for: .locksAndState)
+                named.count == 1 ? named[0] : [], limit: limit, within: searchTime,
+                for: .ownLocksAndRecords(names: Set(named)))
             for line in found.failures { Console.complain("redlock admin carry-over: \(line)") }
             guard !found.isCut else {
-                return fail("the nodes have more than \(limit) keys; name one resource at a time")
+                return fail("the nodes have more than \(limit) locks and job records; name fewer resources")
             }
             guard readOnlyClient.findsAll(on: found.searched, of: [old]) else {
                 return fail("too few of the old nodes could be searched")
             }
-            let names = found.names.filter { name in
-                named.isEmpty || named.contains(RecordKey.lock(of: name) ?? name)
-            }
-            return try await copy(names, redlock: readOnlyClient.redlock, quarantine: quarantine)
+            return try await copy(found.names, redlock: readOnlyClient.redlock, quarantine: quarantine)
         }
     }
 
@@ -56,12 +54,13 @@ enum CarryOverCommand {
     {
         var complete = 0
         var missing: [Resource] = []
-        for name in names {
-            guard let job = RecordKey.lock(of: name) else { continue }
-            if await redlock.carryOver(record: name, of: job) {
-                complete += 1
-            } else {
-                missing.append(Resource(bytes: job))
+        let records = names.compactMap { name in RecordKey.lock(of: name).map { (name: name, job: $0) } }
+        for start in stride(from: 0, to: records.count, by: keysPerStep) {
+            // Concurrent requests share their round trips.
+            let page = records[start...].prefix(keysPerStep)
+            let copies = page.map { record in Task { await redlock.carryOver(record: record.name, of: record.job) } }
+            for (record, copy) in zip(page, copies) {
+                if await copy.value { complete += 1 } else { missing.append(Resource(bytes: record.job)) }
             }
         }
         let names = names.filter { RecordKey.lock(of: $0) == nil }

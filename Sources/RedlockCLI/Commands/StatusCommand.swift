@@ -102,10 +102,12 @@ enum StatusCommand {
 
     private static func view(of names: [Resource], by redlock: Redlock) async throws -> View {
         var view = View(statuses: try await redlock.statuses(of: names))
-        for status in view.statuses where status.state != .unclear {
-            do { view.jobs[status.resource] = .some(try await redlock.jobStatus(of: status.resource)) } catch {
-                view.remarks.append(error.description)
-            }
+        // Concurrent requests share their round trips.
+        let readings = view.statuses.filter { $0.state != .unclear }.map { status in
+            (status.resource, Task { try await redlock.jobStatus(of: status.resource) })
+        }
+        for (resource, reading) in readings {
+            do { view.jobs[resource] = .some(try await reading.value) } catch { view.remarks.append("\(error)") }
         }
         return view
     }

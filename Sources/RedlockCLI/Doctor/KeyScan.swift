@@ -7,6 +7,9 @@ struct KeyScan {
     /// The cursor for the next `SCAN`; nil once the scan has finished or failed.
     private(set) var cursor: String? = "0"
 
+    /// Whether the server is asked to leave out the keys of other programs. Turns false if it refuses the script.
+    var skipsForeignKeys = false
+
     struct Failure: Error {
         let reason: String
     }
@@ -20,11 +23,17 @@ struct KeyScan {
 
     /// The next `SCAN` command. Send it on a connection that was opened with `expecting: .keys`.
     var question: [[UInt8]] {
-        ["SCAN", cursor ?? "0", "MATCH"].words + [pattern] + ["COUNT", String(keysPerStep)].words
+        let command = skipsForeignKeys ? ["EVAL", Script.scanOwnKeys.source, "0"] : ["SCAN"]
+        return (command + [cursor ?? "0", "MATCH"]).words + [pattern] + ["COUNT", String(keysPerStep)].words
     }
 
     /// Parses a `SCAN` reply, advances the cursor, and returns the keys.
     mutating func read(_ reply: Reply) -> Result<[[UInt8]], Failure> {
+        if case .error = reply, skipsForeignKeys {
+            // A user for monitoring may have no permission for scripts.
+            skipsForeignKeys = false
+            return .success([])
+        }
         cursor = nil
         guard case .list(let parts) = reply, parts.count == 2, case .text(let next) = parts[0],
             case .list(let page) = parts[1]

@@ -29,11 +29,11 @@ struct KeySearch: Sendable {
     var selection = Selection.locks
 
     /// The kinds of keys to return. Excluded keys do not count toward the limit.
-    enum Selection: Sendable {
+    enum Selection: Hashable, Sendable {
         /// All keys that may be locks, including the locks of other libraries.
         case locks
-        /// All keys that may be locks, plus fencing counters and all job records.
-        case locksAndState
+        /// The locks of this library, and all job records. If `names` is not empty, only those of these resources.
+        case ownLocksAndRecords(names: Set<[UInt8]>)
         /// The locks of this library, and the current record of each job.
         case ownLocksAndJobs
     }
@@ -106,7 +106,7 @@ struct KeySearch: Sendable {
     private func search(_ address: NodeAddress, until deadline: Int64) -> NodeResult {
         var result = NodeResult()
         func receive(_ keys: [[UInt8]]) -> Bool {
-            add(keys, after: [], to: &result)
+            add(keys.filter { isSelected($0, after: []) }, after: [], to: &result)
             if BootClock.nanoseconds >= deadline { result.failure = timedOut }
             return result.failure == nil
         }
@@ -139,10 +139,13 @@ struct KeySearch: Sendable {
                 try Probe.signIn(location.server, connection: &connection)
                 let tag = location.keys.tag
                 var scan = KeyScan(prefix: tag + prefix, keysPerStep: Self.keysPerStep)
+                scan.skipsForeignKeys = selection != .locks
                 while scan.cursor != nil, BootClock.nanoseconds < deadline {
                     connection.deadline = stepDeadline
                     switch scan.read(try Probe.ask([scan.question], connection: &connection)[0]) {
-                    case .success(let keys): add(try withoutForeign(keys, on: &connection), after: tag, to: &result)
+                    case .success(let keys):
+                        let selected = keys.filter { isSelected($0, after: tag) }
+                        add(try withoutForeign(selected, on: &connection), after: tag, to: &result)
                     case .failure(let failure): result.failure = failure.reason
                     }
                 }
@@ -160,15 +163,17 @@ struct KeySearch: Sendable {
         return result
     }
 
-    /// Filters a `SCAN` page down to this library's keys, if the selection is `ownLocksAndJobs`. A key whose value
+    /// Filters a `SCAN` page down to this library's keys, unless the selection is `locks`. A key whose value
     /// cannot be read stays in the result.
     private func withoutForeign(_ keys: [[UInt8]], on connection: inout BlockingConnection) throws(ProbeFailure)
         -> [[UInt8]]
     {
-        guard selection == .ownLocksAndJobs, !keys.isEmpty else { return keys }
+        let locks = keys.filter { RecordKey.lock(of: $0) == nil }
+        guard selection != .locks, !locks.isEmpty else { return keys }
         let range = ["0", String(Self.lastByte)].words
-        let replies = try Probe.ask(keys.map { ["GETRANGE"].words + [$0] + range }, connection: &connection)
-        return zip(keys, replies).filter { !Self.isForeign($1) || RecordKey.lock(of: $0) != nil }.map(\.0)
+        let replies = try Probe.ask(locks.map { ["GETRANGE"].words + [$0] + range }, connection: &connection)
+        return zip(locks, replies).filter { !Self.isForeign($1) }.map(\.0)
+            + keys.filter { RecordKey.lock(of: $0) != nil }
     }
 
     private static func isForeign(_ reply: Reply) -> Bool {
@@ -180,7 +185,7 @@ struct KeySearch: Sendable {
     }
 
     private func add(_ keys: [[UInt8]], after tag: [UInt8], to result: inout NodeResult) {
-        for key in keys where isSelected(key, after: tag) {
+        for key in keys {
             result.names.insert([UInt8](key.dropFirst(tag.count + keyPrefix.count)))
         }
         // Limit memory use by dropping names. Keep the first names in sort order, so that the same names are kept for
@@ -195,13 +200,15 @@ struct KeySearch: Sendable {
             || ends(with: Command.lowWaterMarkKey)
         let isLeftOut =
             switch selection {
-            case .locks: isCounter || RecordKey.lock(of: key) != nil
-            case .locksAndState: false
-            case .ownLocksAndJobs: isCounter || RecordKey.isOfRun(key)
+            case .locks: RecordKey.lock(of: key) != nil
+            case .ownLocksAndJobs: RecordKey.isOfRun(key)
+            case .ownLocksAndRecords(let names):
+                !names.isEmpty
+                    && !names.contains(Array((RecordKey.lock(of: key) ?? key).dropFirst(tag.count + keyPrefix.count)))
             }
         let others = [DataLossMarker.name, Partition.countKey] + Command.SideKey.allCases.map(\.suffix)
         let length = key.count - tag.count
         return key.starts(with: tag + prefix) && length > keyPrefix.count && length <= Limits.resourceBytes
-            && !isLeftOut && !others.contains(where: ends)
+            && !isLeftOut && !isCounter && !others.contains(where: ends)
     }
 }

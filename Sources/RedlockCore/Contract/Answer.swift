@@ -54,8 +54,8 @@ package enum Answer: Hashable, Sendable {
 /// The reason why a node refuses to grant a key.
 package enum Blocker: Hashable, Sendable {
     case holder
-    /// In a request for several resources, the resource at this index is held.
-    case name(UInt8)
+    /// In a request for several resources, the resource at this index is held, or reserved for an earlier waiter.
+    case name(UInt8, isReserved: Bool = false)
     /// The requested semaphore permit is taken. `free` shows for each permit whether it is available.
     case permitTaken(free: [Bool])
     /// The lock is available, but an earlier waiter has priority.

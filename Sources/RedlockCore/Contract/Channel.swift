@@ -8,8 +8,8 @@ package enum Push: Hashable, Sendable {
     case refused(String)
 }
 
-/// The pub/sub channels that notify waiting clients, one channel for each key. A notification only makes a waiter retry
-/// earlier.
+/// The pub/sub channels that notify waiting clients, one channel for each key. A notification only changes when a
+/// waiter retries.
 package enum Channel {
     package static let prefix = "redlock:"
 
@@ -19,11 +19,15 @@ package enum Channel {
         case turn(WaitQueue.Order)
         /// All waiters should retry: a node without a wait queue has deleted the key.
         case free
+        /// A node without a wait queue has set the key. Waiters that have not retried yet need not.
+        case taken
 
         /// Parses a ``payload``; returns nil for any other bytes.
         package init?(_ payload: [UInt8]) {
             if payload == Message.free.payload {
                 self = .free
+            } else if payload == Message.taken.payload {
+                self = .taken
             } else if let order = WaitQueue.Order(String(decoding: payload, as: UTF8.self)) {
                 self = .turn(order)
             } else {
@@ -35,6 +39,7 @@ package enum Channel {
             switch self {
             case .turn(let order): [UInt8](order.description.utf8)
             case .free: [UInt8]("free".utf8)
+            case .taken: [UInt8]("taken".utf8)
             }
         }
     }

@@ -19,7 +19,11 @@ package struct ServerInfo: Hashable, Sendable {
     /// ``DataLossMarker``.
     package var clock: Nanoseconds?
     /// The text of the ``DataLossMarker``; nil if there is none.
-    package var marker: String?
+    package var marker: String? {
+        didSet { parsedMarker = marker.flatMap(DataLossMarker.init) }
+    }
+    /// Each probe reads the marker several times.
+    private var parsedMarker: DataLossMarker?
     /// The reason why the server reports no ``incarnation``, with advice if there is any.
     package var identityProblem: String?
     /// The reason why the server reports no ``clock``.
@@ -42,12 +46,13 @@ package struct ServerInfo: Hashable, Sendable {
         self.isReplica = isReplica
         self.clock = clock
         self.marker = marker
+        parsedMarker = marker.flatMap(DataLossMarker.init)
     }
 
     /// The parsed ``DataLossMarker``. Nil if it is missing or invalid, or was written before the last eviction or for
     /// another ``incarnation`` of the server, for example before a restart.
     package var ownMarker: DataLossMarker? {
-        guard let text = marker, let stored = DataLossMarker(text), stored != .deposed,
+        guard let stored = parsedMarker, stored != .deposed,
             stored.follows(evictions: evictions ?? 0)
         else { return nil }
         return incarnation == nil || incarnation == stored.incarnation ? stored : nil

@@ -13,7 +13,7 @@ struct Blockers: Sendable {
     private(set) var waitersAhead = 0
     /// The earliest time at which a blocking key or queue entry expires.
     private(set) var firstExpiry = Instant.distantFuture
-    /// In a request for several resources, the index of the resource that each refusing node reported as held. A node
+    /// In a request for several resources, the index of the resource that each refusing node reported as taken. A node
     /// may have a stale key, so `heldName` picks the most common index.
     private var heldNames: [UInt8] = []
     var heldName: UInt8? { heldNames.mostCommon { $0 } }
@@ -35,7 +35,11 @@ struct Blockers: Sendable {
         case (.waiter, _):
             isKeptForWaiter = true
             return
-        case (.name(let position), .several): heldNames.append(position)
+        case (.name(let position, isReserved: true), .several):
+            heldNames.append(position)
+            isKeptForWaiter = true
+            return
+        case (.name(let position, _), .several): heldNames.append(position)
         case (.permitTaken(let free), .permit(_, let count)) where free.count == count: freePermits.add(free)
         default: break
         }

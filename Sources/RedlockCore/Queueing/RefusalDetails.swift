@@ -15,6 +15,7 @@ struct RefusalDetails: Sendable {
     /// The nodes that blocked the last attempt. A notification from one of these nodes triggers an early retry.
     /// Refusals that arrive after the attempt has failed do not change this set.
     private var awaited = NodeSet()
+    var race = ReleaseRace()
 
     /// Clears the previous attempt's details, except for the backoffs and the permits known to be held. Not called for
     /// an attempt that uses a plain SET.
@@ -22,6 +23,7 @@ struct RefusalDetails: Sendable {
         var next = RefusalDetails()
         next.areExplained = true
         next.splits = splits
+        next.race = race
         next.expiryBackoff = expiryBackoff
         next.blockers.freePermits.held = blockers.freePermits.held
         self = next
@@ -84,6 +86,7 @@ extension RefusalDetails {
         let now = context.now
         let random = context.random()
         let fallback = context.policy.fallbackDelay
+        race.recordRefusal(after: now - attempt.start)
         guard refusal.reason == .heldByAnother else {
             // If all failed nodes are in quarantine, wait until one of them votes, but no longer than the fallback
             // delay. Earlier retries cannot succeed, and would only add load.
@@ -127,6 +130,10 @@ extension RefusalDetails {
         if machine.isAcquiring { notified.insert(node) }
         return awaited.contains(node) || isTurn && splits > 0
     }
+
+    /// Handles a node's notification that another client has set the key. Returns whether to cancel the planned attempt.
+    /// Only a node whose next release would wake the request counts.
+    mutating func concedeRace(on node: Int) -> Bool { awaited.contains(node) && race.concede() }
 
     /// Returns the semaphore permits that the next attempt may ask for.
     ///

@@ -23,7 +23,8 @@ extension Sessions {
     mutating func acquire(_ session: SessionID, request: AcquireRequest, effects: inout Effects) {
         let index = table.begin(session, request: request, at: effects.context)
         guard !effects.batch.isShuttingDown else { return table[index].abandon(.shutDown, effects: &effects) }
-        enqueue(index, effects: &effects)
+        let name = request.mode == .several ? NameList.names(in: request.key)[0] : request.key
+        enqueue(index, for: ResourceKey(bytes: name), effects: &effects)
     }
 
     /// Starts taking over another process's lease. The session bypasses the local queue, because the requests there are
@@ -148,9 +149,12 @@ extension Sessions {
             // lock had been released.
             if let head = id.flatMap(localQueues.head) { notify(head, by: node, effects: &effects) }
         case .received(let message, let name):
-            for head in localQueues.heads(listeningTo: name) {
-                if case .turn(let order) = message, order != table[head].queue?.entry.order { continue }
-                notify(head, by: node, isTurn: message != .free, effects: &effects)
+            guard let head = localQueues.head(of: name) else { return }
+            switch message {
+            case .turn(let order):
+                if order == table[head].queue?.entry.order { notify(head, by: node, isTurn: true, effects: &effects) }
+            case .free: race(head, afterReleaseOn: node, effects: &effects)
+            case .taken: concede(head, on: node, effects: &effects)
             }
         }
     }

@@ -28,7 +28,7 @@ extension Script {
         return results
         """)
 
-    /// Extends many locks: the ``BatchScript`` version of ``extend``.
+    /// Extends many exclusive locks by the same TTL: the ``BatchScript`` version of ``extend``.
     ///
     /// - KEYS: the lock keys.
     /// - ARGV: all owner IDs in one string; the TTL in ms.
@@ -46,6 +46,27 @@ extension Script {
             else
                 results[index] = value and not string.find(value, '^\(StoredValue.reservedPrefix)') and -1 or 0
             end
+        end
+        return results
+        """)
+
+    /// Runs many calls of ``extend`` and ``extendShared``, for a ``BatchScript`` that ``extendBatch`` cannot express.
+    ///
+    /// - KEYS: the keys of all calls.
+    /// - ARGV: for each call, 1 for ``extend`` or 2 for ``extendShared``; its numbers of keys and of arguments; its
+    ///   arguments.
+    /// - Returns the result of each call.
+    package static let extendMixedBatch = Script(
+        """
+        local scripts = {
+            function(KEYS, ARGV) \(extend.source) end,
+            function(KEYS, ARGV) \(extendShared.source) end,
+        }
+        local results, key, word = {}, 0, 0
+        while word < #ARGV do
+            local script, keys, words = scripts[tonumber(ARGV[word + 1])], ARGV[word + 2], ARGV[word + 3]
+            results[#results + 1] = script({unpack(KEYS, key + 1, key + keys)}, {unpack(ARGV, word + 4, word + 3 + words)})
+            key, word = key + keys, word + 3 + words
         end
         return results
         """)

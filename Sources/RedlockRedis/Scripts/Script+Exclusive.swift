@@ -7,7 +7,7 @@ extension Script {
     /// - ARGV: 1 to 5 as in ``queueHelpers``; the TTL in ms; optionally the proposed fencing token.
     /// - Returns `OK`, or `{'low', highest}` if the locks were set but the fencing token is too low.
     /// - Otherwise returns a refusal with the reason `held` or `waiter`. For several resources, `name` replaces `held`,
-    ///   and that refusal gives the index of the first held resource.
+    ///   and the refusal gives the index of the resource.
     package static let acquire = Script(
         """
         \(keyHelpers)
@@ -39,7 +39,7 @@ extension Script {
         end
         for index = 1, count do
             if waiterAt(KEYS[count + index], 0, beforeRequest) then
-                return refuse('waiter', index, '')
+                return refuse('waiter', index, '', count > 1 and index - 1 or nil)
             end
         end
 

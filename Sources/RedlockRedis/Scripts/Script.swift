@@ -4,7 +4,7 @@ internal import RedlockCore
 ///
 /// The value of a lock key is the owner ID of 40 digits, followed by the holder's label if there is one. A script that
 /// cannot grant a lock returns a *refusal*: `{reason, milliseconds, owner, waiters ahead, details…}`. Every script
-/// declares all its keys in KEYS.
+/// that locks declares all its keys in KEYS.
 package struct Script: Sendable {
     package let source: String
     package let digest: String
@@ -73,6 +73,31 @@ extension Script {
             return redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])
         end
         return redis.call('SET', KEYS[1], ARGV[2])
+        """)
+
+    /// One step of `SCAN` that leaves out the keys of other programs. Without it, the client would need a command for
+    /// each of them. A key that cannot be read stays in the result.
+    ///
+    /// - ARGV: the arguments of `SCAN`.
+    /// - Returns the reply of `SCAN`.
+    package static let scanOwnKeys = Script(
+        """
+        local page = redis.call('SCAN', unpack(ARGV))
+        local function mayBeOurs(key)
+            local start = redis.pcall('GETRANGE', key, 0, \(OwnerID.digits - 1))
+            if type(start) == 'table' then
+                return not string.find(start.err, 'WRONGTYPE')
+            end
+            local isOwnerID = #start == \(OwnerID.digits) and not string.find(start, '%X')
+            return isOwnerID or string.sub(start, 1, 8) == 'redlock:' or string.find(key, ':redlock-', 1, true)
+        end
+        local keys = {}
+        for _, key in ipairs(page[2]) do
+            if mayBeOurs(key) then
+                keys[#keys + 1] = key
+            end
+        end
+        return {page[1], keys}
         """)
 
     /// Reads the shared holders and the waiters of a lock, without changing anything.

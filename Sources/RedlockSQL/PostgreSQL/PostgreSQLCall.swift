@@ -21,8 +21,10 @@ extension SQLStatement {
         }
         switch self {
         case .acquire(let key, let ownerID, let milliseconds, let label, _):
+            let channel = PostgreSQLChannel(key)
             let parameters: [PostgreSQLCall.Parameter] = [
                 .bytes(key), .text(ownerID.description), .text(String(milliseconds)), .text(label),
+                .text(channel.name), .text(String(channel.number)),
             ]
             return [.prepared(.take, parameters)]
         case .extend(let key, let ownerID, let milliseconds): return own(.extend, key, ownerID, milliseconds)

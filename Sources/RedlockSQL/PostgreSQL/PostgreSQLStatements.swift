@@ -47,7 +47,8 @@ struct PostgreSQLStatements {
             INSERT INTO \(table) (resource, owner, expires, holder)
             SELECT $1, $2, \(end("$3")), $4 FROM found WHERE location IS NULL
             ON CONFLICT (resource) DO NOTHING RETURNING 1)
-            TABLE taken UNION ALL TABLE made
+            SELECT \(PostgreSQLChannel.notification(.taken, name: "$5", number: "$6"))
+            FROM (TABLE taken UNION ALL TABLE made) granted
             """
         case .together:
             togetherText
@@ -67,7 +68,8 @@ struct PostgreSQLStatements {
         case .clear:
             changeOwn(Self.freed, if: "true") + "TABLE changed"
         case .free:
-            changeOwn(Self.freed) + "SELECT \(PostgreSQLChannel.notification(name: "$3", number: "$4")) FROM changed"
+            changeOwn(Self.freed)
+                + "SELECT \(PostgreSQLChannel.notification(.free, name: "$3", number: "$4")) FROM changed"
         case .write:
             """
             INSERT INTO \(table) AS stored (resource, owner, expires, holder)
@@ -170,7 +172,7 @@ struct PostgreSQLStatements {
         moved AS (UPDATE \(table) SET \(Self.freed) FROM missed WHERE resource BETWEEN key AND key
         AND owner = ours AND expires > clock_timestamp() RETURNING missed.*)
         SELECT encode(resource, 'hex'), owner, 0 FROM (TABLE taken UNION ALL TABLE made) granted
-        UNION ALL SELECT encode(key, 'hex'), ours, \(PostgreSQLChannel.notification(name: "channel", number: "channel_number"))
+        UNION ALL SELECT encode(key, 'hex'), ours, \(PostgreSQLChannel.notification(.free, name: "channel", number: "channel_number"))
         FROM (TABLE gone UNION ALL TABLE moved) freed
         """
     }

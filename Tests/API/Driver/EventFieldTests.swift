@@ -91,7 +91,8 @@ struct EventFieldTests {
         retry.cancel()
         let failure = try first(.runFailed)
         #expect(failure.resource == "job" && failure.run == "v1" && failure.lease == id)
-        let delay = try #require(try first(.runDelayed).published)
+        var delay = try first(.runDelayed)
+        _ = delay.publish()
         #expect(
             delay.kind == .stillWaiting && delay.severity == .info && delay.resource == "job" && delay.reason != nil)
     }

@@ -2,6 +2,7 @@ import Redlock
 import RedlockAdmin
 import RedlockHost
 import RedlockPlatform
+import RedlockRedis
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -41,6 +42,28 @@ struct CarryOverTests {
         TestNodes(cluster)[0].deleteAll()
         TestNodes(cluster)[0].refuse(.outOfMemory)
         try await cluster.expect("$R admin carry-over $LOOK", exits: 69)
+    }
+
+    @Test("carry-over copies job records in pages")
+    func recordsInPages() async throws {
+        let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
+        try await old.expect("$RUN --once 0 a -- true")
+        old.onAll("EVAL", "for i=1,200 do redis.call('copy','a@0:redlock-run','a@'..i..':redlock-run') end", "0")
+        // The delay makes the commands of a page gather, as on a network.
+        let proxy = try LinkProxy(links: [delayed(new.nodes[0].port)])
+        try proxy.start()
+        defer { proxy.stop() }
+        new.onAll("CONFIG", "RESETSTAT")
+        try await old.expect(
+            "REDLOCK_NODES='\(old.urls[0])|redis://127.0.0.1:\(proxy.ports[0])' $R admin carry-over $LOOK",
+            saying: "new list: 202")
+        #expect(try #require(InfoText(new.nodes[0].text("INFO"))["total_reads_processed"].flatMap { Int($0) }) < 200)
+    }
+
+    private func delayed(_ port: UInt16) -> LinkSettings {
+        var link = LinkSettings(host: "127.0.0.1", port: port)
+        link.delay = 20_000_000
+        return link
     }
 
     @Test("carry-over copies all locks, even if they exceed one batch")

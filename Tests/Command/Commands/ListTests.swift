@@ -5,6 +5,7 @@ import RedlockServers
 import RedlockTestSupport
 import Testing
 
+@testable import RedlockEtcd
 @testable import RedlockIntegrationSupport
 
 @Suite("redlock list", .throttled(.servers))
@@ -86,14 +87,46 @@ struct ListTests {
             "'c' is not running; it failed with no attempts left", #""last_allowed":true"#)
     }
 
-    @Test("list reads only the beginning of each key that belongs to the application")
-    func sharedServer() async throws {
+    @Test(
+        "The server sends no key of the application to list and carry-over",
+        arguments: ["list", "admin carry-over a b"])
+    func foreignKeys(subcommand: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll("EVAL", "for i = 1, 20000 do redis.call('SET', 'cache:' .. i, 'text') end", "0")
+        try await cluster.expect(
+            """
+            $R \(subcommand) $LOOK &&
+            [ $(redis-cli -u $REDLOCK_NODES INFO stats | grep total_net_output_bytes | tr -dc 0-9) -lt 100000 ]
+            """)
+    }
+
+    #if Etcd
+    @Test("list reads thousands of finished runs from etcd in a few pages")
+    func etcdPages() async throws {
+        let server = try await EtcdServer.start()
+        for first in stride(from: 0, to: 5_000, by: 125) {
+            let keys = (first..<first + 125).map { EtcdKeys.value(Array("job@\($0):redlock-run".utf8)) }
+            let request = EtcdRequest.transaction(success: keys.map { EtcdRequest.put($0, value: [1]) })
+            _ = try await onOwnThread { try server.ask("/v3/kv/txn", request: request) }
+        }
+        #expect(
+            try await CLI.run(["run", "--once", "1", "--node", server.url, "last", "--", "true"]).status == .exited(0))
+        let listed = try await CLI.run(["list", "--node-timeout", "60s", "--node", server.url])
+        #expect(listed.status == .exited(0) && listed.lines.count == 1, "\(listed.lines)")
+        let metrics = try await Programs.run(["curl", "--silent", "http://\(server.name)/metrics"]).lines
+        let ranges = metrics.first { $0.hasPrefix(#"grpc_server_started_total{grpc_method="Range""#) }
+        #expect(ranges?.split(separator: " ").last == "4")
+    }
+    #endif
+
+    @Test("list reads only the beginning of each key that belongs to the application", arguments: ["+eval", "-eval"])
+    func sharedServer(permission: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.onAll(
             "EVAL", "for i = 1, 1500 do redis.call('SET', 'a' .. i, 'text'); redis.call('SADD', 'b' .. i, 1) end", "0")
         try await cluster.expect(
             """
-            $ACQUIRE report && $R list $LOOK &&
+            $ACQUIRE report && redis-cli -u $REDLOCK_NODES ACL SETUSER default \(permission) && $R list $LOOK &&
             [ $(redis-cli -u $REDLOCK_NODES INFO stats | grep total_commands_processed | tr -dc 0-9) -lt 7000 ]
             """, saying: "'report' is held")
     }

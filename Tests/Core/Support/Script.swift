@@ -111,8 +111,6 @@ final class Script {
     private(set) var unconfirmedLeases: [Instant] = []
     /// How far the client's wall clock is ahead of its boot clock; nil if the driver does not read it.
     var wallLead: Nanoseconds?
-    /// Whether several requests may listen to one channel.
-    var sharesChannels = false
     /// Whether the automatic checks refuse every dial beside an open connection.
     var refusesPrimaryChecks = false
     /// The dials that have begun beside an open connection.
@@ -718,8 +716,7 @@ extension Script {
             send(command, to: node)
         case .subscribe(let key, let node):
             if !nodes[node].isListening { complain("a subscription to node \(node), which has no listener") }
-            // A request for several resources subscribes by itself.
-            if nodes[node].subscriptions.contains(where: { $0.key == key }), !sharesChannels {
+            if nodes[node].subscriptions.contains(where: { $0.key == key }) {
                 complain("subscribed twice")
             }
             nodes[node].subscriptions.append((key, false))

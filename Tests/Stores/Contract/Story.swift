@@ -57,7 +57,8 @@ struct Story {
             command.mode == .several
             ? model.execute(command, on: resources, at: wall.count)
             : model.execute(command, on: resources[0], at: wall.count)
-        let messages = model.published.filter { $0.resource == 0 && store.hasChannels }.map(\.message)
+        let messages = model.published.filter { $0.resource == 0 && store.hasChannels && $0.message != .taken }.map(
+            \.message)
         return (store.reported(answer), messages)
     }
 }

@@ -30,7 +30,7 @@ struct BatchScriptTests {
         #expect(sent(commands(.extend(milliseconds: 9), 70))[1].counts == [1, 64, 5])
     }
 
-    @Test("A command of another type or TTL ends the batch, and commands keep their order")
+    @Test("A command of another type ends the batch, and commands keep their order")
     func forms() {
         var again = commands(.release(), 3)
         for index in again.indices { again[index].scriptMode = .source }
@@ -39,14 +39,16 @@ struct BatchScriptTests {
             commands(.release(), 4), commands(.extend(milliseconds: 8), 6),
             commands(.extend(milliseconds: 9), 7), again,
         ]
-        #expect(sent(all.flatMap { $0 })[0].counts == [1, 1, 3, 1, 4, 6, 7, 1, 1, 1])
+        #expect(sent(all.flatMap { $0 })[0].counts == [1, 1, 3, 1, 4, 13, 1, 1, 1])
     }
 
-    @Test("The commands of other kinds of lock share no script", arguments: [Mode.shared, .permit(0, of: 2)])
+    @Test(
+        "Other kinds of lock share a script for renewals, but not for releases",
+        arguments: [Mode.shared, .permit(0, of: 2), .several])
     func otherModes(mode: Mode) {
-        var all = commands(.extend(milliseconds: 9), 4)
+        var all = commands(.extend(milliseconds: 9), 4) + commands(.release(), 3)
         for index in all.indices { all[index].mode = mode }
-        #expect(sent(all)[0].counts == [1, 1, 1, 1])
+        #expect(sent(all)[0].counts == [1, 3, 1, 1, 1])
     }
 
     @Test("A reply with the wrong number of results grants nothing, and shifts no later answer", arguments: [2, 4])

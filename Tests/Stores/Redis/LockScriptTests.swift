@@ -160,6 +160,30 @@ struct LockScriptTests {
                 == .array(results.map { .integer($0) }))
     }
 
+    @Test("In a batch of renewals, each kind of lock gets its own answer and its own TTL")
+    func mixedBatch() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        let locks: [(key: [UInt8], mode: Mode)] = [
+            (Array("a".utf8), .shared), (NameList.joined([Array("b".utf8), Array("c".utf8)]), .several),
+            (Array("d".utf8), .permit(1, of: 2)), (Array("e".utf8), .exclusive),
+        ]
+        var (batch, formatter) = (BatchScript(), CommandFormatter())
+        for (index, (key, mode)) in locks.enumerated() {
+            func command(_ verb: Verb, owner: UInt64) -> Command {
+                Command(.verb(verb), key: key, ownerID: OwnerID(number: owner), mode: mode)
+            }
+            #expect(cluster.answer(to: command(.acquire(milliseconds: 100_000, .contended), owner: 1)) == .granted)
+            batch.append(command(.extend(milliseconds: 1_000_000 * Int64(index + 1)), owner: 1), form: .extend)
+            batch.append(command(.extend(milliseconds: 9_000_000), owner: 2), form: .extend)
+        }
+        let reply = try BlockingClient(port: cluster.nodes[0].port).send(formatted: formatter.format(batch))
+        #expect(reply == .array([1, 0, 1, -1, 1, -1, 1, -1].map { .integer($0) }))
+        for (key, thousands) in [("a", 1), ("b", 2), ("c", 2), ("d", 3), ("e", 4)] {
+            let rounded = "return math.ceil(redis.call('TTL', KEYS[1]) / 1000)"
+            #expect(cluster.nodes[0].command("EVAL", rounded, "1", key) == .integer(.init(thousands)), "\(key)")
+        }
+    }
+
     @Test("A release that also leaves a queue is not batched")
     func releaseWithEntry() {
         #expect(
