@@ -70,17 +70,17 @@ final class EtcdListener {
             let key = Array(pair.key.dropFirst(EtcdKeys.locks.count))
             guard let latest = revisions[key], latest <= pair.revision else { continue }
             revisions[key] = pair.revision
-            watchWrites(of: key)
+            watchWrites(of: key, from: pair.revision)
             pushes.append(.message(message, key: key))
         }
         if !pushes.isEmpty { handler(.pushes(pushes)) }
     }
 
     /// Starts to watch the writes of a key, if there is room. Without that watch, waiters only try more often.
-    private func watchWrites(of key: [UInt8]) {
+    private func watchWrites(of key: [UInt8], from revision: Int64) {
         guard writeWatches[key] == nil, writeWatches.count < Self.watchedKeys, let watch = makeSession() else { return }
         writeWatches[key] = watch
-        watch.follow("/v3/watch", request: EtcdRequest.watchWrites(of: EtcdKeys.lock(key))) { [self] in
+        watch.follow("/v3/watch", request: EtcdRequest.watchWrites(of: EtcdKeys.lock(key), from: revision)) { [self] in
             report(.taken, forEventsIn: $0)
         } ended: { _ in
         }

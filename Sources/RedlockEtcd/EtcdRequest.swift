@@ -78,8 +78,10 @@ enum EtcdRequest {
         watch(["key": encoded(key), "range_end": end.map(encoded), "filters": .array(["NOPUT"])])
     }
 
-    /// Returns a request that watches for writes of `key`.
-    static func watchWrites(of key: [UInt8]) -> JSON { watch(["key": encoded(key), "filters": .array(["NODELETE"])]) }
+    /// Returns a request that watches for the writes of `key` from this revision on.
+    static func watchWrites(of key: [UInt8], from revision: Int64) -> JSON {
+        watch(["key": encoded(key), "start_revision": .string(String(revision)), "filters": .array(["NODELETE"])])
+    }
 
     private static func watch(_ fields: KeyValuePairs<String, JSON?>) -> JSON {
         .record(["create_request": .record(fields)])

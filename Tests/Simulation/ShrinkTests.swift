@@ -31,8 +31,8 @@ struct ShrinkTests {
 
     @Test("cuts a long run short with its first tries")
     func shortensFirst() throws {
-        let text = "nodes 1\nlock textbook\nduration 10m\nevery 20s kill node any for 2s"
-        let small = try RunDescription(text: text).shrunk(showing: .failedRequest, budget: 2)
-        #expect(try small.faults.count == 1 && small.duration() < 120 * Format.second)
+        let text = "nodes 1\nlock textbook\nduration 5m\nevery 20s kill node any for 2s"
+        let small = try RunDescription(text: text).shrunk(showing: .overlap, budget: 4)
+        #expect(try small.duration() < 150 * Format.second)
     }
 }

@@ -200,8 +200,8 @@ struct KeySearch: Sendable {
             || ends(with: Command.lowWaterMarkKey)
         let isLeftOut =
             switch selection {
-            case .locks: RecordKey.lock(of: key) != nil
-            case .ownLocksAndJobs: RecordKey.isOfRun(key)
+            case .locks: isCounter || RecordKey.lock(of: key) != nil
+            case .ownLocksAndJobs: isCounter || RecordKey.isOfRun(key)
             case .ownLocksAndRecords(let names):
                 !names.isEmpty
                     && !names.contains(Array((RecordKey.lock(of: key) ?? key).dropFirst(tag.count + keyPrefix.count)))
@@ -209,6 +209,6 @@ struct KeySearch: Sendable {
         let others = [DataLossMarker.name, Partition.countKey] + Command.SideKey.allCases.map(\.suffix)
         let length = key.count - tag.count
         return key.starts(with: tag + prefix) && length > keyPrefix.count && length <= Limits.resourceBytes
-            && !isLeftOut && !isCounter && !others.contains(where: ends)
+            && !isLeftOut && !others.contains(where: ends)
     }
 }

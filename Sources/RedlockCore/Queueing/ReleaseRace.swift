@@ -14,6 +14,8 @@ struct ReleaseRace: Sendable {
     private var delayedRaces = 0
     /// The time of the attempt that lost the latest race.
     private var roundTrip = Nanoseconds.zero
+    /// Whether a node has told this request that the lock is taken. A delay saves nothing on a store that cannot.
+    var hearsGrants = false
     private var lastRelease = Instant.distantPast
     /// Whether a release has caused the attempt that is planned or in flight.
     private var isEntered = false
@@ -23,7 +25,7 @@ struct ReleaseRace: Sendable {
     mutating func enter(at context: inout Context) -> Nanoseconds? {
         guard !exchange(&isEntered, with: true) else { return nil }
         if exchange(&lastRelease, with: context.now) + context.policy.fallbackDelay < context.now { delayedRaces = 0 }
-        guard delayedRaces > 0 else { return .zero }
+        guard delayedRaces > 0, hearsGrants else { return .zero }
         delayedRaces -= 1
         let slot = min(roundTrip, Limits.longestRaceDelay / Limits.raceSlots)
         let wholeSlots = Limits.raceSlots - 1 - Int64(context.random().leadingZeroBitCount)

@@ -353,6 +353,8 @@ extension Sessions {
 
     /// Cancels an attempt that was delayed by the ``ReleaseRace``, because another client has the lock on `node`.
     mutating func concede(_ index: Int, on node: Int, effects: inout Effects) {
+        guard table[index].machine.isUndecided else { return }
+        table[index].refusals.race.hearsGrants = true
         guard case .backoff = table[index].wait, table[index].refusals.concedeRace(on: node) else { return }
         let delay = Rules.fallbackDelay(effects.policy.fallbackDelay, random: effects.context.random())
         backOff(index, until: effects.now + delay, at: effects.now)

@@ -89,11 +89,11 @@ extension Script {
                 return not string.find(start.err, 'WRONGTYPE')
             end
             local isOwnerID = #start == \(OwnerID.digits) and not string.find(start, '%X')
-            return isOwnerID or string.sub(start, 1, 8) == 'redlock:' or string.find(key, ':redlock-', 1, true)
+            return isOwnerID or string.sub(start, 1, 8) == 'redlock:'
         end
         local keys = {}
         for _, key in ipairs(page[2]) do
-            if mayBeOurs(key) then
+            if string.find(key, ':redlock-', 1, true) or mayBeOurs(key) then
                 keys[#keys + 1] = key
             end
         end

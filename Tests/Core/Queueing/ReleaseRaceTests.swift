@@ -59,6 +59,17 @@ struct ReleaseRaceTests {
         }
     }
 
+    @Test("A waiter that never hears of a grant does not delay")
+    func silentStore() {
+        playWaiter { script in
+            for _ in 1...5 {
+                script.tell(0, .free)
+                #expect(script.unanswered(0).contains { $0.isAcquire })
+                refuse(script)
+            }
+        }
+    }
+
     @Test("After a long hold, a waiter tries at once again")
     func longHold() {
         playWaiter { script in
