@@ -120,7 +120,9 @@ extension EtcdCommandPlan {
         let holding = command.leaseTime.map { HoldingValue(value: value, leaseSeconds: Self.seconds(Int64($0))) }
         switch verb {
         case .acquire(let milliseconds, let acquisition):
-            self.init(acquiring: key, value: value, seconds: Self.seconds(milliseconds), acquisition: acquisition)
+            self.init(
+                acquiring: key, value: value, seconds: Self.seconds(milliseconds), acquisition: acquisition,
+                announces: command.announcesGrant)
         case .raise(let token):
             self.init(key) { _ in
                 EtcdRequest.transaction(
@@ -193,14 +195,15 @@ extension EtcdCommandPlan {
     /// - Parameter revision: The revision of a key whose minimum hold is over (see ``EtcdHold``); zero for no key.
     private init(
         acquiring key: [UInt8], value: [UInt8], seconds: Int64, acquisition: Verb.Acquisition,
-        replacing revision: Int64 = 0
+        announces: Bool = false, replacing revision: Int64 = 0
     ) {
         let storeKey = EtcdKeys.lock(key)
         let raise = acquisition.proposedToken.map { [Self.raise(key, to: $0)] } ?? []
         self.init(key: key, seconds: seconds) { context in
-            EtcdRequest.transaction(
+            let notice = announces ? [EtcdRequest.put(EtcdKeys.notices + key, value: [], lease: context.lease)] : []
+            return EtcdRequest.transaction(
                 if: [EtcdRequest.revision(of: storeKey, is: .equal, revision: revision)],
-                success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)] + raise,
+                success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)] + raise + notice,
                 else: [EtcdRequest.range(storeKey)])
         } outcome: { result, date in
             let responses = result.responses
@@ -224,7 +227,7 @@ extension EtcdCommandPlan {
                     return .answer(.refused(remaining: remaining, owner: pair?.ownerID ?? .anonymous))
                 }
             }
-            guard responses.count == 1 + raise.count else { return .answer(Self.tooFewResponses) }
+            guard responses.count > raise.count else { return .answer(Self.tooFewResponses) }
             return .answer(raise.isEmpty ? .granted : Self.answer(toRaise: responses[1]))
         }
     }

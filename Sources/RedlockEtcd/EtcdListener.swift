@@ -6,18 +6,14 @@ internal import RedlockIO
 /// The subscription connection to one etcd cluster. It watches all lock keys for deletion, and so learns of both
 /// released and expired locks.
 ///
-/// Waiters also need to know when a lock is taken again (see `ReleaseRace`). A watch for the writes of all locks would
-/// deliver every renewal. So a subscribed key gets a watch of its own, from its first release on.
+/// From the first release of a subscribed key on, a second watch reports the grants that waiters announce.
 final class EtcdListener {
-    /// The maximum number of keys whose writes are watched. Each watch needs a TCP connection.
-    static let watchedKeys = 8
-
     private let session: EtcdSession
     private let handler: (ConnectionEvent) -> Void
     private var isOpen = false
     /// The revision of the latest reported change of each subscribed key. Two watches keep no common order.
     private var revisions: [[UInt8]: Int64] = [:]
-    private var writeWatches: [[UInt8]: EtcdSession] = [:]
+    private var noticeWatch: EtcdSession?
     /// Returns a session with a recent auth token, or nil while the node is not connected.
     private let makeSession: () -> EtcdSession?
     /// The confirmations of subscribe and unsubscribe calls, buffered until ``flush()``.
@@ -39,7 +35,7 @@ final class EtcdListener {
 
     func close() {
         session.close()
-        for watch in exchange(&writeWatches, with: [:]).values { watch.close() }
+        noticeWatch.take()?.close()
     }
 
     private func end(_ failure: EtcdFailure) {
@@ -58,31 +54,33 @@ final class EtcdListener {
                 isOpen = true
                 return handler(.connected(.server(ServerInfo())))
             }
-            report(.free, forEventsIn: part)
+            report(.free, under: EtcdKeys.locks, forEventsIn: part)
         } ended: { [self] in
             end($0)
         }
     }
 
-    private func report(_ message: Channel.Message, forEventsIn part: JSON) {
+    private func report(_ message: Channel.Message, under folder: [UInt8], forEventsIn part: JSON) {
         var pushes: [Push] = []
         for pair in part.elements(of: "events").compactMap({ $0["kv"].flatMap(EtcdPair.init) }) {
-            let key = Array(pair.key.dropFirst(EtcdKeys.locks.count))
+            let key = Array(pair.key.dropFirst(folder.count))
             guard let latest = revisions[key], latest <= pair.revision else { continue }
             revisions[key] = pair.revision
-            watchWrites(of: key, from: pair.revision)
+            watchNotices(from: pair.revision)
             pushes.append(.message(message, key: key))
         }
         if !pushes.isEmpty { handler(.pushes(pushes)) }
     }
 
-    /// Starts to watch the writes of a key, if there is room. Without that watch, waiters only try more often.
-    private func watchWrites(of key: [UInt8], from revision: Int64) {
-        guard writeWatches[key] == nil, writeWatches.count < Self.watchedKeys, let watch = makeSession() else { return }
-        writeWatches[key] = watch
-        watch.follow("/v3/watch", request: EtcdRequest.watchWrites(of: EtcdKeys.lock(key), from: revision)) { [self] in
-            report(.taken, forEventsIn: $0)
-        } ended: { _ in
+    /// Starts the second watch, unless it is running. Without that watch, waiters only try more often.
+    private func watchNotices(from revision: Int64) {
+        guard noticeWatch == nil else { return }
+        noticeWatch = makeSession()
+        noticeWatch?.follow("/v3/watch", request: EtcdRequest.watchWrites(under: EtcdKeys.notices, from: revision)) {
+            [self] in
+            report(.taken, under: EtcdKeys.notices, forEventsIn: $0)
+        } ended: { [self] _ in
+            noticeWatch.take()?.close()
         }
     }
 
@@ -95,7 +93,6 @@ final class EtcdListener {
             answers.append(.subscribed)
         } else {
             revisions[key] = nil
-            writeWatches.removeValue(forKey: key)?.close()
             answers.append(.unsubscribed)
         }
     }

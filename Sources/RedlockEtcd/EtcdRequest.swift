@@ -78,9 +78,12 @@ enum EtcdRequest {
         watch(["key": encoded(key), "range_end": end.map(encoded), "filters": .array(["NOPUT"])])
     }
 
-    /// Returns a request that watches for the writes of `key` from this revision on.
-    static func watchWrites(of key: [UInt8], from revision: Int64) -> JSON {
-        watch(["key": encoded(key), "start_revision": .string(String(revision)), "filters": .array(["NODELETE"])])
+    /// Returns a request that watches for the writes of all keys with a prefix, from this revision on.
+    static func watchWrites(under prefix: [UInt8], from revision: Int64) -> JSON {
+        watch([
+            "key": encoded(prefix), "range_end": encoded(EtcdKeys.end(of: prefix)),
+            "start_revision": .string(String(revision)), "filters": .array(["NODELETE"]),
+        ])
     }
 
     private static func watch(_ fields: KeyValuePairs<String, JSON?>) -> JSON {

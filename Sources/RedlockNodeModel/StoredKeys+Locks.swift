@@ -74,6 +74,7 @@ extension StoredKeys {
         if let token, let refusal = refusal(resources, offer: token) { return (refusal, .nothing) }
         set(entry, resources: resources)
         for resource in resources { leave(command, resource: resource) }
+        if command.announcesGrant, !hasQueues { published.append((resources[0], .taken)) }
         return (token.map { accept($0, resources: resources, at: wall) } ?? .granted, .set(over: nil))
     }
 
@@ -101,7 +102,6 @@ extension StoredKeys {
     private mutating func set(_ entry: Entry, resources: [Int]) {
         for resource in resources {
             recordChange(resource)
-            if !hasQueues, held(resource) == nil { published.append((resource, .taken)) }
             keys[resource] = entry
         }
     }

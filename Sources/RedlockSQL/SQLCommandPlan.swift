@@ -36,6 +36,9 @@ extension SQLCommandPlan {
         switch command.operation {
         case .verb(let verb):
             self.init(verb, of: command, label: label)
+            if command.announcesGrant, store.hasChannels {
+                statements.append(.announce(key: command.key, ownerID: command.ownerID))
+            }
             newKey = command.setsKey ? command.key : nil
             isRelease = command.isRelease
         case .write(let value, let milliseconds):

@@ -21,6 +21,8 @@ enum SQLStatement: Hashable, Sendable {
     case clear(key: [UInt8], ownerID: OwnerID)
     /// Frees the key if it has this owner ID, and notifies the key's subscribers. Returns or changes a row on success.
     case free(key: [UInt8], ownerID: OwnerID)
+    /// Tells the key's subscribers that it is taken, if it has this owner ID.
+    case announce(key: [UInt8], ownerID: OwnerID)
     /// Runs several acquires and releases of distinct keys, in order. Returns (hexadecimal key, owner ID, 0) for each
     /// changed key. The result may also list unchanged keys, with their holders' owner IDs.
     case together([SQLChange])

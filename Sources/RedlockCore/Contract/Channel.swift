@@ -19,7 +19,7 @@ package enum Channel {
         case turn(WaitQueue.Order)
         /// All waiters should retry: a node without a wait queue has deleted the key.
         case free
-        /// A node without a wait queue has set the key. Waiters that have not retried yet need not.
+        /// A waiter that had delayed its attempt has set the key, so the others need not try: see ``ReleaseRace``.
         case taken
 
         /// Parses a ``payload``; returns nil for any other bytes.

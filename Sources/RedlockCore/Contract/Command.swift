@@ -32,6 +32,8 @@ package struct Command: Hashable, Sendable {
     /// Whether this command releases a key that another process may have set, as when an operator breaks a lock. In
     /// that case we do not know the holder's label, and the other process may still be renewing the key.
     package var isForeign = false
+    /// Whether a node that grants this acquire sends ``Channel/Message/taken`` to the waiters.
+    package var announcesGrant = false
     /// Set if the command renews a lock with a ``MinimumHold``: the milliseconds of the verb's time that the lease
     /// needs. The remaining time only keeps the hold. A store that restarts TTLs, as etcd does, needs the difference.
     package var leaseTime: Int32?

@@ -1,7 +1,8 @@
 // A multi-resource lock acquires all of its resources or none, with one owner ID and one vote per node.
 //
-// All the resource names are encoded in one key, so the engine can handle the request like any other. Only its waiting
-// differs: see Wait+SeveralNames.swift.
+// All the resource names are encoded in one key, so the engine can handle the request like any other. Within a process,
+// only requests with the same key queue behind each other. So a request for `a` and a request for `[a, b]` compete on
+// the nodes, even if both come from the same process. See ``NameQueues`` for requests that have a name in common.
 
 /// Encodes several resource names as one key. Each name is preceded by its length in two bytes.
 package enum NameList {

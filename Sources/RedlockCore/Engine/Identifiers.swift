@@ -44,6 +44,9 @@ package struct BroadcastID: Hashable, Sendable {
 struct LocalQueueID: Hashable, Sendable {
     let index: Int
     let generation: UInt64
+
+    /// An ID that matches no local queue.
+    static let none = LocalQueueID(index: 0, generation: .max)
 }
 
 /// Identifies an admin request. The driver chooses the ID.

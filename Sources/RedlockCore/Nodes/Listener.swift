@@ -75,12 +75,17 @@ struct Listener: Sendable {
         batch.post(.listening, of: node)
     }
 
-    /// Subscribes to the channel of a resource. Returns false if there is no connection, or the node denies
+    /// Subscribes to the channels of a resource. Returns false if there is no connection, or the node denies
     /// subscriptions.
     mutating func subscribe(to key: ResourceKey, for id: LocalQueueID, into batch: inout Batch) -> Bool {
         guard isReady, deniedUntil == nil else { return false }
-        unanswered.append(id)
-        batch.directives.append(.subscribe(key: key.bytes, node: node))
+        let names = key.names
+        for (position, name) in names.enumerated() {
+            // Each resource of a lock has its own channel. The waiters need only one result for the whole lock, so they
+            // get only the reply to the last subscription.
+            unanswered.append(position == names.count - 1 ? id : .none)
+            batch.directives.append(.subscribe(key: name.bytes, node: node))
+        }
         return true
     }
 

@@ -261,12 +261,14 @@ extension Nodes {
         return nodes[node].listener.subscribe(to: key, for: id, into: &batch)
     }
 
-    /// Unsubscribes from the channel of a resource on the target nodes.
+    /// Unsubscribes from the channels of these resources on the target nodes.
     ///
-    /// - Parameter isLast: Whether this is the last subscription of this client.
-    mutating func unsubscribe(from key: ResourceKey, on targets: NodeSet, isLast: Bool, into batch: inout Batch) {
+    /// - Parameter isLast: Whether these are the last subscriptions of this client.
+    mutating func unsubscribe(from names: [ResourceKey], on targets: NodeSet, isLast: Bool, into batch: inout Batch) {
         precondition(targets.allSatisfy(isListening), "cannot unsubscribe without a connection")
-        for node in targets { batch.directives.append(.unsubscribe(key: key.bytes, node: node)) }
+        for name in names {
+            for node in targets { batch.directives.append(.unsubscribe(key: name.bytes, node: node)) }
+        }
         guard isLast else { return }
         wantsSubscriptions = false
         listenersCloseAt = batch.now + Limits.listenerLinger

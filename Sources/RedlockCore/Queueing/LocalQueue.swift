@@ -40,9 +40,9 @@ struct LocalQueue: Sendable {
         self = LocalQueue(key: key, subscribed: subscribed, lingersUntil: end)
     }
 
-    mutating func enqueue(_ index: Int, atFront: Bool) {
-        if atFront { waiters.prepend(index) } else { waiters.append(index) }
-        if atFront || companions.candidate == nil { companions.candidate = index }
+    mutating func enqueue(_ index: Int) {
+        waiters.append(index)
+        companions.candidate = companions.candidate ?? index
     }
 
     mutating func dequeue(_ index: Int) {

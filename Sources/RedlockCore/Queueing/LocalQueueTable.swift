@@ -8,6 +8,9 @@ struct LocalQueueTable: Sendable {
     private var generation: UInt64 = 0
     /// The index of each resource's queue. Never iterate over this dictionary, because its order differs between runs.
     private var indices: [ResourceKey: Int] = [:]
+    /// For each resource name, the indices of the local queues that listen to its channel. Never iterate over this
+    /// dictionary: its order varies.
+    private var listeners: [ResourceKey: [Int]] = [:]
     private(set) var listeningCount = 0
 
     var count: Int { entries.count - free.count }
@@ -25,6 +28,8 @@ struct LocalQueueTable: Sendable {
     /// Returns the index of the local queue with this ID, or nil if that queue has been removed.
     func index(of id: LocalQueueID) -> Int? { entries[id.index].generation == id.generation ? id.index : nil }
 
+    func listeners(to name: ResourceKey) -> [Int] { listeners[name] ?? [] }
+
     mutating func add(_ queue: LocalQueue) -> Int {
         generation += 1
         let index = free.popLast() ?? entries.count
@@ -38,12 +43,19 @@ struct LocalQueueTable: Sendable {
     mutating func beginListening(_ index: Int) {
         self[index].subscribed = NodeSet()
         listeningCount += 1
+        for name in self[index].key.names { listeners[name, default: []].append(index) }
     }
 
     mutating func remove(_ index: Int) {
         precondition(
             self[index].head == nil && self[index].waiters.isEmpty, "cannot remove a local queue that is in use")
-        if self[index].subscribed != nil { listeningCount -= 1 }
+        if self[index].subscribed != nil {
+            listeningCount -= 1
+            for name in self[index].key.names {
+                listeners[name]?.removeAll { $0 == index }
+                if listeners[name]?.isEmpty == true { listeners[name] = nil }
+            }
+        }
         indices[self[index].key] = nil
         entries[index] = Self.unused
         free.append(index)

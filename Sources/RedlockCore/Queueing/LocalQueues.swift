@@ -63,15 +63,14 @@ struct LocalQueues: Sendable {
 extension LocalQueues {
     /// Adds a session to the local queue of its resource. Returns the number of sessions ahead, or nil if the session
     /// may make an attempt immediately.
-    ///
-    /// - Parameter goesFirst: Whether the session goes directly behind the head, instead of to the back.
-    mutating func join(_ index: Int, key: ResourceKey, wanting want: Want, goesFirst: Bool, at now: Instant) -> Int? {
+    mutating func join(_ index: Int, key: ResourceKey, wanting want: Want, at now: Instant) -> Int? {
         while members.count <= index {
             members.append(.none)
             wants.append(.whole)
         }
         wants[index] = want
         guard case .none = members[index] else { preconditionFailure("the request has already joined") }
+        precondition(vacated.isEmpty, "the previous input was not fully processed")
         // If the resource has just one other session, its local queue may not exist yet, so create the queue. After a
         // digest collision, this creates a queue for an unrelated resource, which is harmless.
         if let other = uncontended[key.shortDigest].map(Int.init), let entry = makeQueue(for: other) {
@@ -83,35 +82,23 @@ extension LocalQueues {
             turns.append((index, .tryNow))
             return nil
         }
-        guard queues[entry].lingersUntil == .distantFuture else {
+        guard queues[entry].head != nil else {
             queues[entry].head = index
             queues[entry].lingersUntil = .distantFuture
             members[index] = .contending(entry, isQueued: false)
             turns.append((index, .tryNow))
             return nil
         }
-        queues[entry].enqueue(index, atFront: goesFirst)
+        queues[entry].enqueue(index)
         members[index] = .contending(entry, isQueued: true)
         admitCompanions(entry)
-        return isCompanion(index) ? nil : goesFirst ? 1 : queues[entry].waiters.count
+        return isCompanion(index) ? nil : queues[entry].waiters.count
     }
 
     /// Returns the session that is acquiring or holding the resource for this process, or nil if there is none.
     func head(of key: ResourceKey) -> Int? {
         if let index = uncontended[key.shortDigest], case .alone(key) = members[Int(index)] { return Int(index) }
         return queues.index(of: key).flatMap { queues[$0].head }
-    }
-
-    /// Returns the session directly behind the head of a resource's local queue, if any.
-    func firstWaiter(for key: ResourceKey) -> Int? { queues.index(of: key).flatMap { queues[$0].waiters.first } }
-
-    /// Returns the resource in whose local queue the session is, if any.
-    func resource(of index: Int) -> ResourceKey? {
-        switch member(index) {
-        case .none: nil
-        case .alone(let key): key
-        case .contending(let entry, _): queues[entry].key
-        }
     }
 
     /// Returns the head of a session's local queue, which may be the session itself. Returns nil if the session is in
@@ -242,7 +229,7 @@ extension LocalQueues {
         queues.listeningCount < Limits.watchedResources || isListening(for: index)
     }
 
-    /// Subscribes to the channel of a session's resource. The subscriptions last until the local queue has been empty
+    /// Subscribes to the channels of a session's resource. The subscriptions last until the local queue has been empty
     /// for a while.
     mutating func listen(for index: Int, effects: inout Effects) {
         guard !isListening(for: index), canListen(for: index), let entry = makeQueue(for: index) else { return }
@@ -274,6 +261,11 @@ extension LocalQueues {
 
     var listeningHeads: [Int] { queues.listening.compactMap { queues[$0].head } }
 
+    /// Returns the heads of the local queues that listen for notifications about this resource.
+    func heads(listeningTo name: ResourceKey) -> [Int] {
+        queues.listeners(to: name).compactMap { queues[$0].head }
+    }
+
     func head(of id: LocalQueueID) -> Int? { queues.index(of: id).flatMap { queues[$0].head } }
 
     var deadline: Instant { lingering.first?.until ?? .distantFuture }
@@ -301,7 +293,8 @@ extension LocalQueues {
         let subscribed = queues[index].subscribed
         queues.remove(index)
         guard let subscribed else { return }
-        effects.nodes.unsubscribe(from: key, on: subscribed, isLast: !isListening, into: &effects.batch)
+        let names = key.names.filter { queues.listeners(to: $0).isEmpty }
+        effects.nodes.unsubscribe(from: names, on: subscribed, isLast: !isListening, into: &effects.batch)
     }
 }
 

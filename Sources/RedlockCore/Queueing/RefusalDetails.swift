@@ -103,8 +103,11 @@ extension RefusalDetails {
                 + Rules.splitDelay(after: splits, roundTrip: now - attempt.start, atMost: fallback, random: random)
         }
         let blocking = attempt.tally.refused.subtracting(blockers.strayKeys(context.policy.quorum))
-        guard notified.intersection(blocking).isEmpty else { return now }
         awaited = blocking
+        let hasMissedRelease = exchange(&race.hasMissedRelease, with: false)
+        guard notified.intersection(blocking).isEmpty else {
+            return hasMissedRelease ? now + (race.enter(at: &context) ?? .zero) : now
+        }
         let delay =
             polls || refusal.isForeign
             ? context.policy.retryDelay(random: random) : Rules.fallbackDelay(fallback, random: random)

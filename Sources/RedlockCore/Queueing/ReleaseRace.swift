@@ -1,53 +1,60 @@
 /// Decides how soon a waiter tries after a release, on stores without wait queues.
 ///
 /// Such a store tells all waiters about a release. If all of them tried, each grant would cost one attempt for each
-/// waiter. The rule: *a waiter that has lost such a race waits for a random time after the next releases, and does not
-/// try if it hears meanwhile that the lock is taken.*
+/// waiter. The rule: *a waiter delays its attempt by a random time if the last winner had delayed too. A delayed winner
+/// announces its grant, and the others then do not try.*
 ///
 /// Each round trip of delay is twice as likely as the one before. So about two waiters try before the others hear of
 /// the winner, however many there are (Nonnenmacher and Biersack, "Scalable feedback for large groups", 1999).
 ///
-/// A delayed waiter loses against a client that does not delay, such as a holder that acquires again at once. So the
-/// delays end after ``Limits/delayedRaces`` releases, or when the lock is held for a whole fallback delay.
+/// A delayed waiter always loses against a client that does not delay, such as a holder that acquires again at once.
+/// Such a grant is not announced, so all waiters try at once after the next release, with equal chances. To begin the
+/// delays, a waiter risks one at its 2nd, 8th and 32nd release, and so on. If only such waiters compete, one wins.
 struct ReleaseRace: Sendable {
-    /// The number of further releases after which this waiter delays its attempt.
-    private var delayedRaces = 0
-    /// The time of the attempt that lost the latest race.
+    /// The longest delay, in round trips. It is enough to tell 32 waiters apart.
+    private static let slots: Int64 = 5
+    /// The longest delay, however slow the nodes are.
+    private static let longestDelay = Nanoseconds.milliseconds(100)
+
+    private enum Entry {
+        case prompt, delayed
+    }
+
+    /// How the planned or current attempt has followed a release; nil if it has another cause.
+    private var entry: Entry?
+    private var releases = 0
+    private var nextTrial = 2
+    private var hasHeardGrant = false
+    /// Whether a release was reported while an attempt was in flight.
+    var hasMissedRelease = false
+    /// The time that the latest refused attempt took.
     private var roundTrip = Nanoseconds.zero
-    /// Whether a node has told this request that the lock is taken. A delay saves nothing on a store that cannot.
-    var hearsGrants = false
-    private var lastRelease = Instant.distantPast
-    /// Whether a release has caused the attempt that is planned or in flight.
-    private var isEntered = false
+
+    var isDelayed: Bool { entry == .delayed }
 
     /// Enters the race for a released lock, and returns the delay of the attempt. Returns nil if another node has
     /// already reported the release.
     mutating func enter(at context: inout Context) -> Nanoseconds? {
-        guard !exchange(&isEntered, with: true) else { return nil }
-        if exchange(&lastRelease, with: context.now) + context.policy.fallbackDelay < context.now { delayedRaces = 0 }
-        guard delayedRaces > 0, hearsGrants else { return .zero }
-        delayedRaces -= 1
-        let slot = min(roundTrip, Limits.longestRaceDelay / Limits.raceSlots)
-        let wholeSlots = Limits.raceSlots - 1 - Int64(context.random().leadingZeroBitCount)
+        guard entry == nil else { return nil }
+        releases += 1
+        let isTrial = releases == nextTrial
+        if isTrial { nextTrial *= 4 }
+        entry = exchange(&hasHeardGrant, with: false) || isTrial ? .delayed : .prompt
+        guard isDelayed else { return .zero }
+        let slot = min(roundTrip, Self.longestDelay / Self.slots)
+        let wholeSlots = Self.slots - 1 - Int64(context.random().leadingZeroBitCount)
         return wholeSlots < 0 ? .zero : slot * wholeSlots + Nanoseconds(upTo: slot, random: context.random())
     }
 
-    /// Leaves the race, because another client has won. Returns false if the waiter was in no race.
-    mutating func concede() -> Bool { exchange(&isEntered, with: false) }
+    /// Records that a delayed waiter has announced its grant.
+    mutating func recordGrant() { hasHeardGrant = true }
+
+    /// Leaves the race without an attempt. Returns false if the waiter was in no race.
+    mutating func concede() -> Bool { entry.take() != nil }
 
     /// Records a failed attempt, which took this long.
     mutating func recordRefusal(after time: Nanoseconds) {
-        guard exchange(&isEntered, with: false) else { return }
+        entry = nil
         roundTrip = time
-        delayedRaces = Limits.delayedRaces
     }
-}
-
-extension Limits {
-    /// The number of releases after which a waiter that has lost a ``ReleaseRace`` delays its attempt.
-    package static let delayedRaces = 16
-    /// The longest such delay, in round trips. It is enough to tell 32 waiters apart.
-    static let raceSlots: Int64 = 5
-    /// The longest such delay, however slow the nodes are.
-    package static let longestRaceDelay = Nanoseconds.milliseconds(100)
 }

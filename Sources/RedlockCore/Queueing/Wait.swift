@@ -21,8 +21,6 @@
 /// of its own: in `queued` and `overdue` by a ``SharedRefusal``, and in `backoff` by a ``HolderLookup``. A cancellation
 /// or a shutdown ends the request in any state.
 ///
-/// A request for several resources may also return to `queued`, in another queue: see Wait+SeveralNames.swift.
-///
 /// Only this file changes the state. ``LocalQueues`` orders the requests for each resource, and the ``Backlog`` orders
 /// the requests that wait for capacity.
 enum Wait: Hashable, Sendable {
@@ -60,22 +58,19 @@ enum Wait: Hashable, Sendable {
 // MARK: - In the queue
 
 extension Sessions {
-    /// Adds a session to the local queue of a resource. The session either gets its turn immediately, or waits in the
-    /// state `queued`.
-    mutating func enqueue(_ index: Int, for key: ResourceKey, goesFirst: Bool = false, effects: inout Effects) {
-        table[index].wait = .queued
+    /// Adds a new session to the local queue of its resource. The session either gets its turn immediately, or waits in
+    /// the state `queued`.
+    mutating func enqueue(_ index: Int, effects: inout Effects) {
+        let key = ResourceKey(bytes: table[index].request.key, isList: table[index].request.mode == .several)
         // Extend the deadline for an outage, unless this process holds the lock. In that case the request is waiting
         // for the holder, not for the nodes.
         if !isHolder(localQueues.head(of: key)) { table[index].updateOutageAllowance(effects) }
-        guard
-            let count = localQueues.join(
-                index, key: key, wanting: table[index].want, goesFirst: goesFirst, at: effects.now)
-        else { return }
+        guard let count = localQueues.join(index, key: key, wanting: table[index].want, at: effects.now) else { return }
         effects.reportStep(.queued(table[index].id, behind: count))
         guard table[index].request.deadline > effects.now else { return endWait(of: index, effects: &effects) }
         // Prepare the request's entry for the nodes' wait queues now, while it still waits locally. Its first attempt
         // can then rank ahead of requests that other processes made later.
-        if effects.policy.hasQueues, table[index].queue == nil {
+        if effects.policy.hasQueues {
             table[index].queue = QueueState()
             effects.nodes.sampleClocks(&effects.batch)
         }
@@ -160,9 +155,7 @@ extension Sessions {
     }
 
     private mutating func refuseQueued(_ index: Int, with shared: SharedRefusal, effects: inout Effects) {
-        var refusal = shared.refusal
-        refusal.takenName = refusal.reason == .heldByAnother ? awaitedName(of: index) : nil
-        table[index].refuse(refusal, effects: &effects)
+        table[index].refuse(shared.refusal, effects: &effects)
         localQueues.leave(index)
     }
 }
@@ -199,7 +192,6 @@ extension Sessions {
     /// Sends an attempt to the nodes.
     mutating func beginAttempt(_ index: Int, effects: inout Effects) {
         precondition(!effects.batch.isShuttingDown, "cannot begin an attempt during shutdown")
-        if let name = nameInUse(for: index) { return move(index, to: name, effects: &effects) }
         table[index].wait = .votes
         let token = counters.propose(for: table[index].request, at: effects.now)
         // Use a plain SET until there is contention, because SET is the cheapest command for a node.
@@ -232,8 +224,10 @@ extension Sessions {
             // so that it does not get another turn.
             if recordRefusal(refusal, of: index, effects: &effects) { localQueues.leave(index) }
         case .retry(let refusal):
-            if let name = otherName(in: refusal, of: index) { return move(index, to: name, effects: &effects) }
             permits.giveBack(index)
+            if joinNameQueue(index, after: refusal, at: effects.now) {
+                return sleep(index, after: refusal, effects: &effects)
+            }
             // Subscribe before recording the refusal. The refusal is stored in the local queue, which may not exist
             // until `listen` creates it.
             if refusal.reason == .heldByAnother,
@@ -247,6 +241,40 @@ extension Sessions {
                 planRetry(of: index, after: refusal, effects: &effects)
             }
         }
+    }
+
+    /// Moves a request for several resources to the queue of the one that has blocked it; see ``NameQueues``. Returns
+    /// whether the request is behind another, and has time to wait for it.
+    private mutating func joinNameQueue(_ index: Int, after refusal: Refusal, at now: Instant) -> Bool {
+        guard refusal.reason == .heldByAnother, let position = refusal.takenName,
+            let name = NameList.names(in: table[index].request.key).dropFirst(Int(position)).first
+        else {
+            nameQueues.leave(index)
+            return false
+        }
+        let key = ResourceKey(bytes: name)
+        // As in the nodes' queues, an old request that changes queues does not start again at the back.
+        let isOlder = nameQueues.first(for: key).map { table[index].requestedAt < table[$0].requestedAt }
+        nameQueues.join(index, for: key, goesFirst: isOlder == true)
+        return nameQueues.first(for: key) != index && now < table[index].request.deadline
+    }
+
+    /// Backs off until the request's last attempt. The request leaves the nodes' wait queues, which would otherwise
+    /// reserve the resource for it.
+    private mutating func sleep(_ index: Int, after refusal: Refusal, effects: inout Effects) {
+        if let entry = table[index].queue, entry.hasEntries {
+            entry.leave(on: effects.nodes.all, for: table[index].request, effects: &effects)
+        }
+        recordRefusal(refusal, of: index, effects: &effects)
+        backOff(index, until: .distantFuture, at: effects.now)
+        hurryHead(of: index, at: effects.context)
+    }
+
+    /// Wakes a request that has become the first of its ``NameQueues``. Returns false if there was none.
+    mutating func wakePromoted(effects: inout Effects) -> Bool {
+        guard let index = nameQueues.nextPromoted() else { return false }
+        if table[index].machine.state == .idle, case .backoff = table[index].wait { tryNow(index, effects: &effects) }
+        return true
     }
 
     private mutating func recordGrant(to index: Int, effects: inout Effects) {
@@ -270,7 +298,6 @@ extension Sessions {
     ///   again.
     @discardableResult
     private mutating func recordRefusal(_ refusal: Refusal, of index: Int, effects: inout Effects) -> Bool {
-        guard concernsQueue(refusal, of: index) else { return false }
         guard !refusal.isSplit || refusal.reason != .heldByAnother else {
             localQueues.recordSplit(index)
             return false
@@ -344,6 +371,7 @@ extension Sessions {
 
     /// Handles a release on a node without a wait queue. The session's next attempt joins the ``ReleaseRace``.
     mutating func race(_ index: Int, afterReleaseOn node: Int, effects: inout Effects) {
+        if table[index].machine.isAcquiring { table[index].refusals.race.hasMissedRelease = true }
         guard table[index].receiveNotification(from: node, isTurn: false), case .backoff = table[index].wait,
             let delay = table[index].refusals.race.enter(at: &effects.context)
         else { return }
@@ -354,7 +382,7 @@ extension Sessions {
     /// Cancels an attempt that was delayed by the ``ReleaseRace``, because another client has the lock on `node`.
     mutating func concede(_ index: Int, on node: Int, effects: inout Effects) {
         guard table[index].machine.isUndecided else { return }
-        table[index].refusals.race.hearsGrants = true
+        table[index].refusals.race.recordGrant()
         guard case .backoff = table[index].wait, table[index].refusals.concedeRace(on: node) else { return }
         let delay = Rules.fallbackDelay(effects.policy.fallbackDelay, random: effects.context.random())
         backOff(index, until: effects.now + delay, at: effects.now)
@@ -390,8 +418,7 @@ extension Sessions {
     /// Stops extending this local queue's deadlines for an outage. A ``HolderLookup`` has shown that the lock is held,
     /// so the sessions would have to wait even without the outage.
     mutating func waitForHolder(_ index: Int, refusal: Refusal, effects: inout Effects) {
-        let others = concernsQueue(refusal, of: index) ? localQueues.waiters(with: index) : []
-        for waiter in [index] + others { table[waiter].endOutage(at: effects.context) }
+        for waiter in [index] + localQueues.waiters(with: index) { table[waiter].endOutage(at: effects.context) }
         let deadline = table[index].request.deadline
         if deadline <= effects.now {
             table[index].refuse(refusal, effects: &effects)

@@ -16,6 +16,7 @@ extension LockSession {
         if acquisition != .plain { refusals.beginAttempt() }
         var command = command(.acquire(milliseconds: request.ttl.millisecondsRoundedUp, acquisition))
         command.entry = queue?.entry
+        if acquisition != .plain { command.announcesGrant = refusals.race.isDelayed }
         // Under contention, send the script's source if the node may not have cached it. A resend after a NOSCRIPT
         // error could be too late for this attempt, and the request would not join that node's wait queue.
         //

@@ -1,11 +1,12 @@
 /// The part of the engine that serves callers. Routes each input to its ``LockSession``, and decides when a session may
 /// send to the nodes.
 ///
-/// Two queues can delay a session, but neither can grant a lock (see Wait.swift). ``LocalQueues`` lets only one session
-/// per resource make attempts. The ``Backlog`` delays attempts and renewals while the nodes are busy.
+/// Queues can delay a session, but none can grant a lock (see Wait.swift). ``LocalQueues`` and ``NameQueues`` let only
+/// one session per resource make attempts. The ``Backlog`` delays attempts and renewals while the nodes are busy.
 struct Sessions: Sendable {
     var table = SessionTable()
     var localQueues = LocalQueues()
+    var nameQueues = NameQueues()
     var backlog = Backlog()
     var counters = FencingCounters()
     var permits = LocalPermits()
@@ -23,8 +24,7 @@ extension Sessions {
     mutating func acquire(_ session: SessionID, request: AcquireRequest, effects: inout Effects) {
         let index = table.begin(session, request: request, at: effects.context)
         guard !effects.batch.isShuttingDown else { return table[index].abandon(.shutDown, effects: &effects) }
-        let name = request.mode == .several ? NameList.names(in: request.key)[0] : request.key
-        enqueue(index, for: ResourceKey(bytes: name), effects: &effects)
+        enqueue(index, effects: &effects)
     }
 
     /// Starts taking over another process's lease. The session bypasses the local queue, because the requests there are
@@ -149,12 +149,14 @@ extension Sessions {
             // lock had been released.
             if let head = id.flatMap(localQueues.head) { notify(head, by: node, effects: &effects) }
         case .received(let message, let name):
-            guard let head = localQueues.head(of: name) else { return }
-            switch message {
-            case .turn(let order):
-                if order == table[head].queue?.entry.order { notify(head, by: node, isTurn: true, effects: &effects) }
-            case .free: race(head, afterReleaseOn: node, effects: &effects)
-            case .taken: concede(head, on: node, effects: &effects)
+            for head in localQueues.heads(listeningTo: name) {
+                switch message {
+                case .turn(let order):
+                    guard order == table[head].queue?.entry.order else { continue }
+                    notify(head, by: node, isTurn: true, effects: &effects)
+                case .free: race(head, afterReleaseOn: node, effects: &effects)
+                case .taken: concede(head, on: node, effects: &effects)
+                }
             }
         }
     }
@@ -167,7 +169,8 @@ extension Sessions {
     mutating func settle(effects: inout Effects) {
         repeat {
             applyChanges(effects: &effects)
-        } while localQueues.advance(effects: &effects) || admitNext(effects: &effects)
+        } while wakePromoted(effects: &effects) || localQueues.advance(effects: &effects)
+            || admitNext(effects: &effects)
     }
 
     mutating func applyChanges(effects: inout Effects) {
@@ -180,6 +183,7 @@ extension Sessions {
             if table[index].machine.hasUnsentRenewal { backlog.addRenewal(of: table[index], policy: effects.policy) }
             if !table[index].machine.isHeld, !table[index].machine.isUndecided {
                 localQueues.leave(index)
+                nameQueues.leave(index)
                 permits.giveBack(index)
             }
             if backlog.isStale(table[index]) { backlog.remove(index) }

@@ -142,7 +142,7 @@ enum MySQLStatements {
             clean(after: cursor, horizon: horizon).map { limited($0, isMariaDB: isMariaDB) } + [
                 "SELECT HEX(IF(@rows = \(SQLStatement.pageRows), @last, NULL))"
             ]
-        case .subscribe, .unsubscribe:
+        case .subscribe, .unsubscribe, .announce:
             preconditionFailure("MariaDB has no channels")
         }
     }

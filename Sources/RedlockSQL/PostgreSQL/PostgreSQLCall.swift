@@ -19,12 +19,18 @@ extension SQLStatement {
         {
             [.prepared(statement, [.bytes(key), .text(ownerID.description), .text(String(number))])]
         }
+        func notifying(_ statement: PostgreSQLStatements.Name, _ key: [UInt8], _ ownerID: OwnerID) -> [PostgreSQLCall] {
+            let channel = PostgreSQLChannel(key)
+            return [
+                .prepared(
+                    statement,
+                    [.bytes(key), .text(ownerID.description), .text(channel.name), .text(String(channel.number))])
+            ]
+        }
         switch self {
         case .acquire(let key, let ownerID, let milliseconds, let label, _):
-            let channel = PostgreSQLChannel(key)
             let parameters: [PostgreSQLCall.Parameter] = [
                 .bytes(key), .text(ownerID.description), .text(String(milliseconds)), .text(label),
-                .text(channel.name), .text(String(channel.number)),
             ]
             return [.prepared(.take, parameters)]
         case .extend(let key, let ownerID, let milliseconds): return own(.extend, key, ownerID, milliseconds)
@@ -33,13 +39,8 @@ extension SQLStatement {
         case .state(let key): return [.prepared(.state, [.bytes(key)])]
         case .clear(let key, let ownerID):
             return [.prepared(.clear, [.bytes(key), .text(ownerID.description)])]
-        case .free(let key, let ownerID):
-            let channel = PostgreSQLChannel(key)
-            return [
-                .prepared(
-                    .free,
-                    [.bytes(key), .text(ownerID.description), .text(channel.name), .text(String(channel.number))])
-            ]
+        case .free(let key, let ownerID): return notifying(.free, key, ownerID)
+        case .announce(let key, let ownerID): return notifying(.announce, key, ownerID)
         case .together(let changes):
             // The array elements need no escaping, because keys and labels are encoded in hexadecimal.
             func array(_ element: (SQLChange) -> String) -> PostgreSQLCall.Parameter {

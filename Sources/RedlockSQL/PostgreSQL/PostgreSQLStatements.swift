@@ -16,6 +16,7 @@ struct PostgreSQLStatements {
         case state
         case clear
         case free
+        case announce
         case together
         case write
         case holder
@@ -47,8 +48,7 @@ struct PostgreSQLStatements {
             INSERT INTO \(table) (resource, owner, expires, holder)
             SELECT $1, $2, \(end("$3")), $4 FROM found WHERE location IS NULL
             ON CONFLICT (resource) DO NOTHING RETURNING 1)
-            SELECT \(PostgreSQLChannel.notification(.taken, name: "$5", number: "$6"))
-            FROM (TABLE taken UNION ALL TABLE made) granted
+            TABLE taken UNION ALL TABLE made
             """
         case .together:
             togetherText
@@ -70,6 +70,11 @@ struct PostgreSQLStatements {
         case .free:
             changeOwn(Self.freed)
                 + "SELECT \(PostgreSQLChannel.notification(.free, name: "$3", number: "$4")) FROM changed"
+        case .announce:
+            """
+            SELECT \(PostgreSQLChannel.notification(.taken, name: "$3", number: "$4"))
+            FROM \(table) WHERE \(isOfKey) AND owner = $2::text
+            """
         case .write:
             """
             INSERT INTO \(table) AS stored (resource, owner, expires, holder)

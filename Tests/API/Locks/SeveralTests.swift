@@ -66,9 +66,8 @@ struct SeveralTests {
         let task = Task {
             try await one.acquire(["b", "a"], ttl: .seconds(3_000), waitingUpTo: .seconds(3_000), autoRenew: false)
         }
-        while await one.health.waiting == 0 { await Task.yield() }
+        await nodes.wait { $0.waiters(for: "a") == 1 && $0.waiters(for: "b") == 1 }
         await a.release()
-        await nodes.wait { $0.waiters(for: "b") == 1 }
         await b.release()
         let lease = try await task.value
         #expect(nodes.isHeld("a") && nodes.isHeld("b"))

@@ -47,6 +47,29 @@ struct NameListTests {
         }
     }
 
+    @Test("A multi-resource waiter subscribes to all its names, and retries when one is released")
+    func waits() {
+        play(nodes: 3) {
+            $0.fallbackDelay = .seconds(3_000)
+            $0.retryDelay = .seconds(1_000)
+            $0.nodeTimeout = .seconds(10)
+        } script: { script in
+            script.acquire(wait: .seconds(100_000), names: ["a", "b"])
+            func refuse() {
+                script.reply(0..<3, .refused(.name(1), milliseconds: 60_000))
+                script.reply(0..<3, .missing)
+            }
+            refuse()
+            for node in 0..<3 { script.listening(node) }
+            #expect(script.subscriptions(0) == ["a", "b"])
+            func attempts() -> Int { script.operations(0).count { $0 != .verb(.release()) } }
+            for _ in 1...2 { refuse() }
+            let before = attempts()
+            script.tell(0, key: "b")
+            #expect(attempts() == before + 1)
+        }
+    }
+
     @Test("An empty name survives at the end of a list")
     func emptyLast() { #expect(NameList.names(in: NameList.joined([[1], []])) == [[1], []]) }
 }

@@ -33,7 +33,7 @@ struct PreconditionTests {
         }
         all["the node is not connected"] = { _ = $0.node.connection }
         all["cannot unsubscribe without a connection"] = {
-            $0.nodes.unsubscribe(from: ResourceKey(bytes: [1]), on: NodeSet(0), isLast: true, into: &$0.batch)
+            $0.nodes.unsubscribe(from: [], on: NodeSet(0), isLast: true, into: &$0.batch)
         }
         all["node events must be handled before the next vote"] = {
             $0.batch.post(.listening, of: 0)
@@ -46,7 +46,7 @@ struct PreconditionTests {
             for _ in 1...2 { queue.remove(0) }
         }
         all["the request has already joined"] = {
-            for _ in 1...2 { _ = $0.waiting.join(0, key: $0.key, wanting: .whole, goesFirst: false, at: $0.batch.now) }
+            for _ in 1...2 { _ = $0.waiting.join(0, key: $0.key, wanting: .whole, at: $0.batch.now) }
         }
         all["cannot remove a local queue that is in use"] = { $0.queues.remove(0) }
         all["the placeholder generator must not be used"] = { _ = $0.batch.context.random() }

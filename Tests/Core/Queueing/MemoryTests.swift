@@ -72,7 +72,7 @@ struct MemoryTests {
         let indices = 0..<Limits.keptElements + above
         for index in indices {
             deque.append(index)
-            queue.enqueue(index, atFront: false)
+            queue.enqueue(index)
         }
         for _ in indices { queue.dequeue(deque.removeFirst()) }
         // An array takes all of the block that malloc gives it, which may be a little larger than requested.

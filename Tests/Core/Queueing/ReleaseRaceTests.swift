@@ -18,72 +18,57 @@ struct ReleaseRaceTests {
 
     private func refuse(_ script: Script) {
         script.advance(by: .milliseconds(2))
-        while !script.unanswered(0).isEmpty { script.refuseAll() }
+        script.refuseAll()
     }
 
-    /// Another client gets the lock 2 ms after a release. Returns whether the waiter has tried.
+    /// Another client gets the lock 2 ms after a release. Returns whether the waiter has tried by then.
     @discardableResult
-    private func handOver(_ script: Script) -> Bool {
+    private func handOver(_ script: Script, isAnnounced: Bool) -> Bool {
         let before = script.asked
         script.tell(0, .free)
         refuse(script)
-        script.tell(0, .taken)
-        script.advance(by: .milliseconds(20))
-        return script.asked != before
+        let hasTried = script.asked != before
+        if isAnnounced { script.tell(0, .taken) }
+        for _ in 1...6 { refuse(script) }
+        return hasTried
     }
 
-    @Test("A waiter tries at once, until it has lost a race")
-    func firstRace() {
+    @Test("Among clients that do not delay, a waiter tries at once, except in a few trials")
+    func promptRivals() {
         playWaiter { script in
-            script.tell(0, .free)
-            #expect(script.unanswered(0).contains { $0.isAcquire })
+            let delayed = (1...40).filter { _ in
+                script.tell(0, .free)
+                defer { for _ in 1...7 { refuse(script) } }
+                return script.unanswered(0).first(where: \.isAcquire)?.announcesGrant != false
+            }
+            #expect(delayed == [2, 8, 32])
         }
     }
 
-    @Test("After a lost race, a waiter joins few of the next races, but is never left out for long")
-    func laterRaces() {
+    @Test("Among waiters that delay, a waiter makes few attempts")
+    func crowd() {
         playWaiter { script in
-            let tries = (0..<400).filter { _ in handOver(script) }
-            #expect(tries.count < 60)
-            #expect(zip(tries, tries.dropFirst() + [400]).allSatisfy { $1 - $0 <= Limits.delayedRaces + 1 })
+            for _ in 1...400 { handOver(script, isAnnounced: true) }
+            #expect((5..<60).contains(script.asked[0]))
         }
     }
 
-    @Test("If nobody else takes the lock, a delayed waiter tries within five round trips", arguments: 1...UInt64(20))
+    @Test(
+        "If nobody else takes the lock, a delayed waiter tries within five round trips, and announces it",
+        arguments: 1...UInt64(20))
     func noRival(seed: UInt64) {
         playWaiter(seed: seed) { script in
-            handOver(script)
+            handOver(script, isAnnounced: true)
             script.tell(0, .free)
             script.advance(by: .milliseconds(10))
-            #expect(script.unanswered(0).contains { $0.isAcquire })
-        }
-    }
-
-    @Test("A waiter that never hears of a grant does not delay")
-    func silentStore() {
-        playWaiter { script in
-            for _ in 1...5 {
-                script.tell(0, .free)
-                #expect(script.unanswered(0).contains { $0.isAcquire })
-                refuse(script)
-            }
-        }
-    }
-
-    @Test("After a long hold, a waiter tries at once again")
-    func longHold() {
-        playWaiter { script in
-            handOver(script)
-            for _ in 1...600 { refuse(script) }
-            script.tell(0, .free)
-            #expect(script.unanswered(0).contains { $0.isAcquire })
+            #expect(script.unanswered(0).contains { $0.announcesGrant })
         }
     }
 
     @Test("A waiter that has sat out a race still retries after the fallback delay")
     func fallback() {
         playWaiter { script in
-            #expect((1...100).contains { _ in !handOver(script) })
+            #expect((1...100).contains { _ in !handOver(script, isAnnounced: true) })
             script.advance(by: .milliseconds(1_500))
             #expect(script.unanswered(0).contains { $0.isAcquire })
         }

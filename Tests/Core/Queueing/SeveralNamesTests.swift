@@ -30,8 +30,8 @@ struct SeveralNamesTests {
         play(nodes: 1) { script in
             for customer in 0..<1_000 { script.acquire(wait: Self.wait, names: ["customer\(customer)", "shop"]) }
             refuse(with: held(1, isReserved: isReserved), script)
-            #expect(script.asked[0] < 100)
-            #expect(script.subscriptions(0) == ["shop"])
+            #expect(script.asked[0] < 1_010)
+            #expect(script.subscriptions(0) == ["customer0", "shop"])
             let before = script.asked[0]
             for _ in 1...80 {
                 script.advance(by: .milliseconds(100))
@@ -42,53 +42,49 @@ struct SeveralNamesTests {
         }
     }
 
-    @Test("A request that waits for one name lets other requests have its other names")
-    func otherNames() {
+    /// Plays two requests that `shop` has blocked. The second sleeps behind the first.
+    private func playTwo(_ body: (Script, _ first: SessionID, _ second: SessionID) -> Void) {
         play(nodes: 1) { script in
-            script.acquire(wait: Self.wait, names: ["a", "b"])
-            let single = script.acquire("a")
-            script.reply(0, held(1))
-            while let command = script.unanswered(0).first {
-                script.reply(0, command.mode == .several && command.isAcquire ? held(1) : .granted)
-            }
-            #expect(script.isGranted(single))
-        }
-    }
-
-    @Test("A final refusal for one name does not refuse the requests that are queued for another")
-    func finalRefusal() {
-        play(nodes: 1) { script in
-            let first = script.acquire(names: ["a", "b"])
-            let second = script.acquire(names: ["a", "c"])
-            script.reply(0, held(1))
-            script.serve(0)
-            #expect(script.refusal(of: first)?.takenName == 1 && script.isGranted(second))
-        }
-    }
-
-    @Test("A request that times out behind a holder of this process names the resource")
-    func behindHolder() {
-        play(nodes: 1) { script in
-            _ = script.hold()
-            let request = script.acquire(names: ["a", "resource"])
-            #expect(script.refusal(of: request)?.takenName == 1 && script.asked == [1])
-        }
-    }
-
-    @Test("A request that moves behind another one leaves the node's queue, and goes before later requests")
-    func moves() throws {
-        try play(nodes: 1) { script in
-            let old = script.acquire(wait: Self.wait, names: ["a", "resource"])
-            refuse(with: held(0), script)
-            let order = try #require(script.lastAcquire?.entry?.order)
-            let holder = script.hold()
+            let first = script.acquire(wait: Self.wait, names: ["a", "shop"])
             script.advance(by: .milliseconds(1))
-            let new = script.acquire(wait: Self.wait)
-            script.tell(0, .turn(order), key: "a")
-            #expect(script.unanswered(0).map(\.entry) == [WaitQueue.Entry(order: order)])
-            script.release(holder)
-            script.serve(0)
-            #expect(script.isGranted(old) && !script.isGranted(new))
+            let second = script.acquire(wait: .seconds(5), names: ["b", "shop"])
+            refuse(with: held(1), script)
+            body(script, first, second)
+        }
+    }
+
+    @Test("The next request gets its turn as soon as the first has released the lock")
+    func handOver() {
+        playTwo { script, first, second in
+            script.run(for: .seconds(2))
+            #expect(script.isGranted(first) && !script.isGranted(second))
+            script.release(first)
+            script.run()
+            #expect(script.isGranted(second))
+        }
+    }
+
+    @Test(
+        "The next request is woken if the first fails for another name, or with an error",
+        arguments: [Answer.refused(.name(0), milliseconds: 60_000), .failed(.denied, "NOPERM")])
+    func otherCause(answer: Answer) {
+        playTwo { script, _, _ in
+            while script.unanswered(0).isEmpty { script.advance(by: .milliseconds(100)) }
+            script.reply(0, answer)
+            #expect(script.unanswered(0).contains { $0.isAcquire && $0.names[0] == Array("b".utf8) })
+        }
+    }
+
+    @Test("A sleeping request reserves nothing on the nodes, and makes its own last attempt")
+    func lastAttempt() {
+        playTwo { script, _, second in
+            let order = script.session(of: second).queue?.entry.order
+            #expect(script.sent(0).last { $0.entry?.order == order }?.entry?.leavesQueue ?? true)
+            for _ in 1...51 {
+                script.advance(by: .milliseconds(100))
+                refuse(with: held(1), script)
+            }
+            #expect(script.refusal(of: second)?.attempts == 2)
         }
     }
 }

@@ -549,6 +549,30 @@ struct WaitingTests {
         #expect(Channel.Message(message.payload) == message)
     }
 
+    @Test("A multi-resource waiter stays subscribed to a name after another waiter for it is cancelled")
+    func sharedName() {
+        play(nodes: 1) { script in
+            func refuseAll() { while !script.unanswered(0).isEmpty { script.refuse(0) } }
+            script.sharesChannels = true
+            let first = script.acquire(wait: .seconds(60), names: ["a", "b"])
+            script.acquire(wait: .seconds(60), names: ["a", "c"])
+            refuseAll()
+            script.listening(0)
+            script.advance(by: .milliseconds(10))
+            refuseAll()
+            script.cancel(first)
+            while script.subscriptions(0).contains("b") {
+                script.advance(by: .milliseconds(10))
+                refuseAll()
+            }
+            #expect(script.subscriptions(0).contains("a"))
+            let before = script.asked[0]
+            script.tell(0, key: "a")
+            script.advance(by: .milliseconds(20))
+            #expect(script.asked[0] == before + 1)
+        }
+    }
+
     @Test("A subscription that was never confirmed is ended too")
     func unconfirmedIsEnded() {
         play(nodes: 1) { script in

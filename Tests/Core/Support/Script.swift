@@ -111,6 +111,8 @@ final class Script {
     private(set) var unconfirmedLeases: [Instant] = []
     /// How far the client's wall clock is ahead of its boot clock; nil if the driver does not read it.
     var wallLead: Nanoseconds?
+    /// Whether several requests may listen to one channel.
+    var sharesChannels = false
     /// Whether the automatic checks refuse every dial beside an open connection.
     var refusesPrimaryChecks = false
     /// The dials that have begun beside an open connection.
@@ -716,7 +718,8 @@ extension Script {
             send(command, to: node)
         case .subscribe(let key, let node):
             if !nodes[node].isListening { complain("a subscription to node \(node), which has no listener") }
-            if nodes[node].subscriptions.contains(where: { $0.key == key }) {
+            // A request for several resources subscribes by itself.
+            if nodes[node].subscriptions.contains(where: { $0.key == key }), !sharesChannels {
                 complain("subscribed twice")
             }
             nodes[node].subscriptions.append((key, false))

@@ -247,8 +247,7 @@ extension Comparison {
         }
     }
 
-    /// Waits for the messages of one batch. One that should not have been sent shows with the next. A grant is
-    /// announced only outside a batch, so those messages are not compared.
+    /// Waits for the messages of one batch. One that should not have been sent shows with the next.
     private func hear(_ messages: [Channel.Message]) throws {
         // PostgreSQL sends equal messages of one transaction once.
         var distinct: Set<Channel.Message> = []
@@ -256,7 +255,7 @@ extension Comparison {
         var heard: [Channel.Message] = []
         while heard.count < expected.count {
             guard case .pushes(let pushes) = try next(of: transports[2]) else { continue }
-            for case .message(let message, story.names[0]) in pushes where message != .taken { heard.append(message) }
+            for case .message(let message, story.names[0]) in pushes { heard.append(message) }
         }
         try require(heard == expected, "the subscriber hears \(heard), and by the model \(expected)")
     }

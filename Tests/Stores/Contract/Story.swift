@@ -40,6 +40,7 @@ struct Story {
             command = Command(.verb(.release()), key: command.key, ownerID: command.ownerID, mode: command.mode)
         }
         if command.setsKey { setters[command.ownerID, default: []].insert(client) }
+        if case .acquire(let ttl, .contended) = command.verb { command.announcesGrant = ttl > 5_000 }
         command.isForeign = setters[command.ownerID] != [client]
         return command
     }
@@ -57,8 +58,7 @@ struct Story {
             command.mode == .several
             ? model.execute(command, on: resources, at: wall.count)
             : model.execute(command, on: resources[0], at: wall.count)
-        let messages = model.published.filter { $0.resource == 0 && store.hasChannels && $0.message != .taken }.map(
-            \.message)
+        let messages = model.published.filter { $0.resource == 0 && store.hasChannels }.map(\.message)
         return (store.reported(answer), messages)
     }
 }
