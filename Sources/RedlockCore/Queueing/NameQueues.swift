@@ -2,44 +2,52 @@
 ///
 /// Requests for `[shop, customer]` have a ``LocalQueue`` for each customer. If the heads of 1,000 such queues all waited
 /// at the nodes, each would poll for `shop`. The rule: *a refused request joins the queue of the unavailable resource.
-/// Only the first of that queue retries. The others sleep until they are first, or until their last attempt is due.*
+/// Only the first ``awakeLimit`` of that queue retry. The others are ``Wait/asleep`` until one of those leaves.*
 ///
-/// The first stays while it holds the lock, and leaves if an attempt fails for another cause. So a request sleeps only
-/// behind one that still finds the same resource unavailable. Requests for a single resource never wait here.
+/// A request leaves when it ends, or when an attempt fails for another cause. So a request sleeps only behind others
+/// that hold the resource, or last found it unavailable. Requests for a single resource never wait here.
 struct NameQueues: Sendable {
-    /// Never iterate over these dictionaries, because their order differs between runs.
-    private var queues: [ResourceKey: WaiterQueue] = [:]
-    private var names: [Int: ResourceKey] = [:]
-    /// The sessions that have become first because another has left.
-    private var promoted = Deque<Int>()
+    /// The number of requests that wait at the nodes for one resource. With only one, transfers between a few accounts
+    /// need twice the commands, because a request that is woken often finds its other resource held.
+    static let awakeLimit = 16
 
-    func first(for name: ResourceKey) -> Int? { queues[name]?.first }
+    private struct Queue {
+        var awake: [Int] = []
+        var asleep = WaiterQueue()
+    }
+
+    /// Never iterate over these dictionaries, because their order differs between runs.
+    private var queues: [ResourceKey: Queue] = [:]
+    private var names: [Int: ResourceKey] = [:]
+    private var woken = Deque<Int>()
 
     /// Adds a session to the queue of a resource. It keeps its place if it is already there, and leaves any other queue.
-    mutating func join(_ index: Int, for name: ResourceKey, goesFirst: Bool) {
+    mutating func join(_ index: Int, for name: ResourceKey) {
         guard names[index] != name else { return }
         leave(index)
         names[index] = name
-        if goesFirst {
-            queues[name, default: WaiterQueue()].prepend(index)
+        if queues[name, default: Queue()].awake.count < Self.awakeLimit {
+            queues[name, default: Queue()].awake.append(index)
         } else {
-            queues[name, default: WaiterQueue()].append(index)
+            queues[name]?.asleep.append(index)
         }
     }
+
+    func maySleep(_ index: Int) -> Bool { names[index].flatMap { queues[$0]?.asleep.contains(index) } == true }
 
     mutating func leave(_ index: Int) {
-        guard !names.isEmpty, let name = names.removeValue(forKey: index) else { return }
-        let wasFirst = first(for: name) == index
-        queues[name]?.remove(index)
-        guard let next = first(for: name) else { return queues[name] = nil }
-        if wasFirst { promoted.append(next) }
+        guard !names.isEmpty, let name = names.removeValue(forKey: index),
+            var queue = queues.removeValue(forKey: name)
+        else { return }
+        defer { if !queue.awake.isEmpty { queues[name] = queue } }
+        guard !queue.asleep.contains(index) else { return queue.asleep.remove(index) }
+        queue.awake.removeAll { $0 == index }
+        guard let next = queue.asleep.first else { return }
+        queue.asleep.remove(next)
+        queue.awake.append(next)
+        woken.append(next)
     }
 
-    /// Returns a session that has become first, and must be woken. After each change, call this until it returns nil.
-    mutating func nextPromoted() -> Int? {
-        while let index = promoted.popFirst() {
-            if names[index].flatMap(first) == index { return index }
-        }
-        return nil
-    }
+    /// Returns a session that has moved up, and must be woken. After each change, call this until it returns nil.
+    mutating func nextWoken() -> Int? { woken.popFirst() }
 }

@@ -15,7 +15,7 @@
 ///
 /// A request waits in `capacity` only while the nodes are busy. A timeout there counts as a failed attempt. On stores
 /// without wait queues, a turn may begin with a `backoff`. ``Companions`` are requests that make attempts in parallel
-/// with the head of the local queue.
+/// with the head of the local queue. A request for several resources may be `asleep` in place of a `backoff`.
 ///
 /// A failed attempt ends the request if no time or attempts are left. A request can also be refused without an attempt
 /// of its own: in `queued` and `overdue` by a ``SharedRefusal``, and in `backoff` by a ``HolderLookup``. A cancellation
@@ -35,12 +35,14 @@ enum Wait: Hashable, Sendable {
     case votes
     /// The next attempt begins at the given instant, or earlier if a notification arrives.
     case backoff(until: Instant)
+    /// The request is far back in its ``NameQueues``. Its next attempt begins when it has moved up, or at its deadline.
+    case asleep
 
     /// Returns the time at which this state times out. The deadlines of an attempt in flight are kept by the
     /// ``LockMachine``.
     func end(for request: borrowing AcquireRequest) -> Instant {
         switch self {
-        case .queued: request.deadline
+        case .queued, .asleep: request.deadline
         case .capacity(let end), .backoff(let end): end
         case .overdue, .votes: .distantFuture
         }
@@ -50,6 +52,7 @@ enum Wait: Hashable, Sendable {
         switch self {
         case .capacity(let end): self = .capacity(until: min(end, limit))
         case .backoff(let end): self = .backoff(until: min(end, limit))
+        case .asleep: self = .backoff(until: limit)
         case .queued, .overdue, .votes: break
         }
     }
@@ -124,6 +127,7 @@ extension Sessions {
         guard localQueues[hasOverdueWith: index], let head = localQueues.head(for: index) else { return }
         switch table[head].wait {
         case .capacity: table[head].wait.shorten(to: context.now + Backlog.shortestWait(context.policy))
+        case .asleep: table[head].wait.shorten(to: context.now)
         // If competing clients split the nodes' votes, `latestRefusal` is nil, and the full backoff applies.
         case .backoff where localQueues.latestRefusal(for: index) != nil: table[head].wait.shorten(to: context.now)
         default: break
@@ -225,8 +229,12 @@ extension Sessions {
             if recordRefusal(refusal, of: index, effects: &effects) { localQueues.leave(index) }
         case .retry(let refusal):
             permits.giveBack(index)
-            if joinNameQueue(index, after: refusal, at: effects.now) {
-                return sleep(index, after: refusal, effects: &effects)
+            updateNameQueue(of: index, after: refusal)
+            // A request whose deadline has passed needs the next attempt, whether it is this one or queued behind it.
+            if nameQueues.maySleep(index), effects.now < table[index].request.deadline,
+                !localQueues[hasOverdueWith: index]
+            {
+                return sleep(index, effects: &effects)
             }
             // Subscribe before recording the refusal. The refusal is stored in the local queue, which may not exist
             // until `listen` creates it.
@@ -243,37 +251,25 @@ extension Sessions {
         }
     }
 
-    /// Moves a request for several resources to the queue of the one that has blocked it; see ``NameQueues``. Returns
-    /// whether the request is behind another, and has time to wait for it.
-    private mutating func joinNameQueue(_ index: Int, after refusal: Refusal, at now: Instant) -> Bool {
+    /// Moves a request for several resources to the queue of the one that has blocked it; see ``NameQueues``.
+    private mutating func updateNameQueue(of index: Int, after refusal: Refusal) {
         guard refusal.reason == .heldByAnother, let position = refusal.takenName,
             let name = NameList.names(in: table[index].request.key).dropFirst(Int(position)).first
-        else {
-            nameQueues.leave(index)
-            return false
-        }
-        let key = ResourceKey(bytes: name)
-        // As in the nodes' queues, an old request that changes queues does not start again at the back.
-        let isOlder = nameQueues.first(for: key).map { table[index].requestedAt < table[$0].requestedAt }
-        nameQueues.join(index, for: key, goesFirst: isOlder == true)
-        return nameQueues.first(for: key) != index && now < table[index].request.deadline
+        else { return nameQueues.leave(index) }
+        nameQueues.join(index, for: ResourceKey(bytes: name))
     }
 
-    /// Backs off until the request's last attempt. The request leaves the nodes' wait queues, which would otherwise
-    /// reserve the resource for it.
-    private mutating func sleep(_ index: Int, after refusal: Refusal, effects: inout Effects) {
-        if let entry = table[index].queue, entry.hasEntries {
-            entry.leave(on: effects.nodes.all, for: table[index].request, effects: &effects)
-        }
-        recordRefusal(refusal, of: index, effects: &effects)
-        backOff(index, until: .distantFuture, at: effects.now)
-        hurryHead(of: index, at: effects.context)
+    /// Puts a request to sleep. It leaves the nodes' wait queues, which would otherwise reserve the resource for it.
+    private mutating func sleep(_ index: Int, effects: inout Effects) {
+        table[index].wait = .asleep
+        guard let entry = table[index].queue, entry.hasEntries else { return }
+        entry.leave(on: effects.nodes.all, for: table[index].request, effects: &effects)
     }
 
-    /// Wakes a request that has become the first of its ``NameQueues``. Returns false if there was none.
-    mutating func wakePromoted(effects: inout Effects) -> Bool {
-        guard let index = nameQueues.nextPromoted() else { return false }
-        if table[index].machine.state == .idle, case .backoff = table[index].wait { tryNow(index, effects: &effects) }
+    /// Wakes a request that has moved up in its ``NameQueues``. Returns false if there was none.
+    mutating func wakeNext(effects: inout Effects) -> Bool {
+        guard let index = nameQueues.nextWoken() else { return false }
+        if table[index].machine.state == .idle, table[index].wait == .asleep { tryNow(index, effects: &effects) }
         return true
     }
 
@@ -356,7 +352,7 @@ extension Sessions {
         switch table[index].wait {
         case .queued: endWait(of: index, effects: &effects)
         case .capacity: failWithoutCapacity(index, effects: &effects)
-        case .backoff: tryNow(index, effects: &effects)
+        case .backoff, .asleep: tryNow(index, effects: &effects)
         case .overdue, .votes: break
         }
     }

@@ -23,13 +23,11 @@ struct WaiterQueue: Sendable {
 
     func contains(_ index: Int) -> Bool { links[index] != nil }
 
-    mutating func append(_ index: Int) { insert(index, between: newest, and: Self.sentinel) }
-    mutating func prepend(_ index: Int) { insert(index, between: Self.sentinel, and: oldest) }
-
-    private mutating func insert(_ index: Int, between older: Int, and newer: Int) {
-        links[index] = (older, newer)
-        links[older]?.newer = index
-        links[newer]?.older = index
+    mutating func append(_ index: Int) {
+        let previous = newest
+        links[index] = (older: previous, newer: Self.sentinel)
+        links[previous]?.newer = index
+        links[Self.sentinel]?.older = index
     }
 
     mutating func remove(_ index: Int) {

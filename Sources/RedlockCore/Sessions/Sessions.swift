@@ -1,8 +1,8 @@
 /// The part of the engine that serves callers. Routes each input to its ``LockSession``, and decides when a session may
 /// send to the nodes.
 ///
-/// Queues can delay a session, but none can grant a lock (see Wait.swift). ``LocalQueues`` and ``NameQueues`` let only
-/// one session per resource make attempts. The ``Backlog`` delays attempts and renewals while the nodes are busy.
+/// Queues can delay a session, but none can grant a lock (see Wait.swift). ``LocalQueues`` and ``NameQueues`` limit
+/// the sessions that make attempts for a resource. The ``Backlog`` delays attempts and renewals while the nodes are busy.
 struct Sessions: Sendable {
     var table = SessionTable()
     var localQueues = LocalQueues()
@@ -169,7 +169,7 @@ extension Sessions {
     mutating func settle(effects: inout Effects) {
         repeat {
             applyChanges(effects: &effects)
-        } while wakePromoted(effects: &effects) || localQueues.advance(effects: &effects)
+        } while wakeNext(effects: &effects) || localQueues.advance(effects: &effects)
             || admitNext(effects: &effects)
     }
 

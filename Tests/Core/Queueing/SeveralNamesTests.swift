@@ -21,70 +21,78 @@ struct SeveralNamesTests {
         while !script.unanswered(0).isEmpty { script.refuseAll { _ in answer } }
     }
 
-    private func lastNames(_ script: Script) -> [String]? {
-        script.lastAcquire?.names.map { String(decoding: $0, as: UTF8.self) }
-    }
-
-    @Test("Only the first of 1,000 requests retries for a common name", arguments: [false, true])
+    @Test("Only the first few of 1,000 requests retry for a common name", arguments: [false, true])
     func commonName(isReserved: Bool) {
         play(nodes: 1) { script in
+            script.sharesChannels = true
             for customer in 0..<1_000 { script.acquire(wait: Self.wait, names: ["customer\(customer)", "shop"]) }
             refuse(with: held(1, isReserved: isReserved), script)
-            #expect(script.asked[0] < 1_010)
-            #expect(script.subscriptions(0) == ["customer0", "shop"])
+            #expect(script.asked[0] < 1_100)
             let before = script.asked[0]
             for _ in 1...80 {
                 script.advance(by: .milliseconds(100))
                 refuse(with: held(1, isReserved: isReserved), script)
             }
-            #expect((5...8).contains(script.asked[0] - before))
-            #expect(lastNames(script) == ["customer0", "shop"])
+            #expect((5...8).contains((script.asked[0] - before) / NameQueues.awakeLimit))
         }
     }
 
-    /// Plays two requests that `shop` has blocked. The second sleeps behind the first.
-    private func playTwo(_ body: (Script, _ first: SessionID, _ second: SessionID) -> Void) {
+    /// Plays requests that `shop` has blocked. The last, for `[b, shop]`, is asleep.
+    private func playSleeper(_ body: (Script, _ first: SessionID, _ sleeper: SessionID) -> Void) {
         play(nodes: 1) { script in
-            let first = script.acquire(wait: Self.wait, names: ["a", "shop"])
-            script.advance(by: .milliseconds(1))
-            let second = script.acquire(wait: .seconds(5), names: ["b", "shop"])
+            script.sharesChannels = true
+            let awake = (0..<NameQueues.awakeLimit).map { script.acquire(wait: Self.wait, names: ["a\($0)", "shop"]) }
             refuse(with: held(1), script)
-            body(script, first, second)
+            let sleeper = script.acquire(wait: .seconds(5), names: ["b", "shop"])
+            refuse(with: held(1), script)
+            #expect(script.session(of: sleeper).wait == .asleep)
+            body(script, awake[0], sleeper)
         }
     }
 
-    @Test("The next request gets its turn as soon as the first has released the lock")
-    func handOver() {
-        playTwo { script, first, second in
-            script.run(for: .seconds(2))
-            #expect(script.isGranted(first) && !script.isGranted(second))
-            script.release(first)
-            script.run()
-            #expect(script.isGranted(second))
+    private func isSleeperAsking(_ script: Script) -> Bool {
+        script.unanswered(0).contains { $0.isAcquire && $0.names[0] == Array("b".utf8) }
+    }
+
+    @Test("A sleeper is woken when a request before it ends")
+    func movesUp() {
+        playSleeper { script, first, _ in
+            script.cancel(first)
+            #expect(isSleeperAsking(script))
         }
     }
 
     @Test(
-        "The next request is woken if the first fails for another name, or with an error",
+        "A sleeper is woken when a request before it fails for another name, or with an error",
         arguments: [Answer.refused(.name(0), milliseconds: 60_000), .failed(.denied, "NOPERM")])
     func otherCause(answer: Answer) {
-        playTwo { script, _, _ in
+        playSleeper { script, _, _ in
             while script.unanswered(0).isEmpty { script.advance(by: .milliseconds(100)) }
             script.reply(0, answer)
-            #expect(script.unanswered(0).contains { $0.isAcquire && $0.names[0] == Array("b".utf8) })
+            #expect(isSleeperAsking(script))
         }
     }
 
-    @Test("A sleeping request reserves nothing on the nodes, and makes its own last attempt")
+    @Test("A request that times out behind a sleeper gets its answer at once")
+    func overdue() {
+        playSleeper { script, _, _ in
+            let impatient = script.acquire(names: ["b", "shop"])
+            script.advance(by: .zero)
+            refuse(with: held(1), script)
+            #expect(script.refusal(of: impatient)?.reason == .heldByAnother)
+        }
+    }
+
+    @Test("A sleeper reserves nothing on the nodes, and makes its own last attempt")
     func lastAttempt() {
-        playTwo { script, _, second in
-            let order = script.session(of: second).queue?.entry.order
-            #expect(script.sent(0).last { $0.entry?.order == order }?.entry?.leavesQueue ?? true)
+        playSleeper { script, _, sleeper in
+            let order = script.session(of: sleeper).queue?.entry.order
+            #expect(script.sent(0).last { $0.entry?.order == order }?.entry?.leavesQueue == true)
             for _ in 1...51 {
                 script.advance(by: .milliseconds(100))
                 refuse(with: held(1), script)
             }
-            #expect(script.refusal(of: second)?.attempts == 2)
+            #expect(script.refusal(of: sleeper)?.attempts == 2)
         }
     }
 }
