@@ -8,7 +8,7 @@ internal import RedlockPlatform
 /// without suspending.
 final class EventBuffer: Sendable {
     private struct State {
-        var events = Deque<Redlock.Event>()
+        var events: ArraySlice<Redlock.Event> = []
         var incidents = Incidents()
         var droppedCount = 0
         var isFinished = false

@@ -140,7 +140,7 @@ package struct Refusal: Hashable, Sendable {
     package var isSplit = false
     /// The semaphore's number of permits, if the request was for a permit.
     package var permits: UInt16?
-    /// In a request for several resources, the index of the resource that another client holds; nil if unknown.
+    /// In a request for several resources, the index of the resource that is held or reserved; nil if unknown.
     package var takenName: UInt8?
     /// A lower bound on how long this process was paused during the attempt; nil unless that explains the refusal.
     ///

@@ -19,7 +19,9 @@ struct QueueState: Sendable {
     var leavingEntry: WaitQueue.Entry { WaitQueue.Entry(order: entry.order) }
 
     /// Prepares the entry for an attempt that begins now.
-    mutating func updateEntry(for request: AcquireRequest, requestedAt: Instant, waits: Bool, effects: inout Effects) {
+    mutating func updateEntry(
+        for request: AcquireRequest, of session: SessionID, requestedAt: Instant, waits: Bool, effects: inout Effects
+    ) {
         if let arrival = effects.nodes.wallClock(at: requestedAt, into: &effects.batch) {
             // If the nodes' clocks were set back, later requests get earlier arrival times and would all overtake this
             // request. So leave the wait queues, and rejoin with an arrival time from the corrected clocks.
@@ -28,7 +30,10 @@ struct QueueState: Sendable {
                 entry.order = .last
             }
             if entry.order == .last {
-                entry.order = WaitQueue.Order(arrival: arrival, random: effects.context.random())
+                // Requests for several resources reach one queue from the same process and instant. Random numbers would
+                // collide in such a burst, and a request would remove the entry of another.
+                let tieBreaker = request.mode == .several ? UInt64(session.index) : effects.context.random()
+                entry.order = WaitQueue.Order(arrival: arrival, random: tieBreaker)
             }
         }
         // Keep the wait queue entry alive until the next attempt, but not much beyond the request's deadline.

@@ -214,7 +214,7 @@ extension LockSession {
     mutating func prepareContendedAttempt(waits: Bool, permits: inout LocalPermits, effects: inout Effects) {
         if effects.policy.hasQueues {
             var state = queue ?? QueueState()
-            state.updateEntry(for: request, requestedAt: requestedAt, waits: waits, effects: &effects)
+            state.updateEntry(for: request, of: id, requestedAt: requestedAt, waits: waits, effects: &effects)
             queue = state
         }
         guard case .permit(let previous, let count) = request.mode else { return }

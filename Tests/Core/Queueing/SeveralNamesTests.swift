@@ -37,6 +37,18 @@ struct SeveralNamesTests {
         }
     }
 
+    @Test("Requests of one instant have different places in the nodes' queues")
+    func burst() {
+        play(nodes: 1) { script in
+            script.sharesChannels = true
+            script.acquire(wait: Self.wait, names: ["a", "shop"])
+            refuse(with: held(1), script)
+            let requests = (0..<500).map { script.acquire(wait: Self.wait, names: ["customer\($0)", "shop"]) }
+            refuse(with: held(1), script)
+            #expect(Set(requests.map { script.session(of: $0).queue?.entry.order }).count == 500)
+        }
+    }
+
     /// Plays requests that `shop` has blocked. The last, for `[b, shop]`, is asleep.
     private func playSleeper(_ body: (Script, _ first: SessionID, _ sleeper: SessionID) -> Void) {
         play(nodes: 1) { script in
