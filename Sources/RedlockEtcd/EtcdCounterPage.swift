@@ -36,8 +36,8 @@ struct EtcdCounterPage {
         counters.filter { EtcdCommandPlan.token(of: $0.value).map { $0 <= horizon } == true }
     }
 
-    /// Returns the transaction that raises the mark to `horizon`, and deletes these counters, which must not exceed it. A counter that has
-    /// changed, or whose lock is held, is kept. The results after the first tell which were deleted.
+    /// Returns the transaction that raises the mark to `horizon`, and deletes these counters, which must not exceed it.
+    /// A counter that has changed, or whose lock is held, is kept. The results after the first tell which were deleted.
     static func deletion(of counters: [EtcdPair], upTo horizon: Int64) -> JSON {
         let bound = EtcdCommandPlan.text(of: horizon)
         let raise = EtcdRequest.transaction(

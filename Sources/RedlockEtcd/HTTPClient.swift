@@ -62,8 +62,8 @@ internal import RedlockCore
 
     /// Creates a client without connections.
     ///
-    /// - Parameter bodyBytes: The maximum size of a response body, or of one line of a streamed response. The default is
-    ///   enough for a full batch of commands.
+    /// - Parameter bodyBytes: The maximum size of a response body, or of one line of a streamed response. The default
+    ///   is enough for a full batch of commands.
     init(loop: EventLoop, bodyBytes: Int = 1 << 20) {
         self.bodyBytes = bodyBytes
         self.loop = loop

@@ -103,8 +103,8 @@ package struct CommandFormatter {
         }
     }
 
-    /// Returns the keys that a renewal needs. The wait queue's key is not among them, because it may not exist. During a
-    /// slot migration, a cluster rejects a script if one of the script's keys does not exist.
+    /// Returns the keys that a renewal needs. The wait queue's key is not among them, because it may not exist. During
+    /// a slot migration, a cluster rejects a script if one of the script's keys does not exist.
     private static func heldKeys(of command: Command) -> [[UInt8]] {
         command.mode.hasSharedHolders ? [command.key, Command.SideKey.holders.beside(command.key)] : command.names
     }

@@ -44,8 +44,8 @@ enum SQLStatement: Hashable, Sendable {
     case replaceMarker(String, insteadOf: String)
     /// Raises the ``LowWaterMark`` to `horizon`, or to the horizon of the server's clock if that is earlier. Then scans
     /// the page of rows after a cursor, and deletes the rows of released keys, and of keys that expired over 10 s ago.
-    /// Rows with a fencing counter above the mark or `horizon` are kept. Returns the next cursor, or null if the page is
-    /// not full. A cursor is a key in hexadecimal.
+    /// Rows with a fencing counter above the mark or `horizon` are kept. Returns the next cursor, or null if the page
+    /// is not full. A cursor is a key in hexadecimal.
     case clean(after: String, horizon: Int64)
     case subscribe(key: [UInt8])
     case unsubscribe(key: [UInt8])

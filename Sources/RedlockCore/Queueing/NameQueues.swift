@@ -1,8 +1,9 @@
 /// The requests for several resources that the nodes have refused, by the resource that was unavailable.
 ///
-/// Requests for `[shop, customer]` have a ``LocalQueue`` for each customer. If the heads of 1,000 such queues all waited
-/// at the nodes, each would poll for `shop`. The rule: *a refused request joins the queue of the unavailable resource.
-/// Only the first ``awakeLimit`` of that queue retry. The others are ``Wait/asleep`` until one of those leaves.*
+/// Requests for `[shop, customer]` have a ``LocalQueue`` for each customer. If the heads of 1,000 such queues all
+/// waited at the nodes, each would poll for `shop`. The rule: *a refused request joins the queue of the unavailable
+/// resource. Only the first ``awakeLimit`` of that queue retry. The others are ``Wait/asleep`` until one of those
+/// leaves.*
 ///
 /// A request leaves when it ends, or when an attempt fails for another cause. So a request sleeps only behind others
 /// that hold the resource, or last found it unavailable. Requests for a single resource never wait here.
@@ -21,7 +22,8 @@ struct NameQueues: Sendable {
     private var names: [Int: ResourceKey] = [:]
     private var woken = Deque<Int>()
 
-    /// Adds a session to the queue of a resource. It keeps its place if it is already there, and leaves any other queue.
+    /// Adds a session to the queue of a resource. It keeps its place if it is already there, and leaves any other
+    /// queue.
     mutating func join(_ index: Int, for name: ResourceKey) {
         guard names[index] != name else { return }
         leave(index)

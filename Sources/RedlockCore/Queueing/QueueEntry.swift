@@ -30,8 +30,8 @@ struct QueueState: Sendable {
                 entry.order = .last
             }
             if entry.order == .last {
-                // Requests for several resources reach one queue from the same process and instant. Random numbers would
-                // collide in such a burst, and a request would remove the entry of another.
+                // Requests for several resources reach one queue from the same process and instant. Random numbers
+                // would collide in such a burst, and a request would remove the entry of another.
                 let tieBreaker = request.mode == .several ? UInt64(session.index) : effects.context.random()
                 entry.order = WaitQueue.Order(arrival: arrival, random: tieBreaker)
             }

@@ -134,8 +134,8 @@ extension RefusalDetails {
         return awaited.contains(node) || isTurn && splits > 0
     }
 
-    /// Handles a node's notification that another client has set the key. Returns whether to cancel the planned attempt.
-    /// Only a node whose next release would wake the request counts.
+    /// Handles a node's notification that another client has set the key. Returns whether to cancel the planned
+    /// attempt. Only a node whose next release would wake the request counts.
     mutating func concedeRace(on node: Int) -> Bool { awaited.contains(node) && race.concede() }
 
     /// Returns the semaphore permits that the next attempt may ask for.

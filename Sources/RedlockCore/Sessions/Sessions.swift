@@ -2,7 +2,8 @@
 /// send to the nodes.
 ///
 /// Queues can delay a session, but none can grant a lock (see Wait.swift). ``LocalQueues`` and ``NameQueues`` limit
-/// the sessions that make attempts for a resource. The ``Backlog`` delays attempts and renewals while the nodes are busy.
+/// the sessions that make attempts for a resource. The ``Backlog`` delays attempts and renewals while the nodes are
+/// busy.
 struct Sessions: Sendable {
     var table = SessionTable()
     var localQueues = LocalQueues()
