@@ -45,36 +45,47 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 MAKEFLAGS += --no-print-directory
 
 .PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 test-failovers test-kubernetes redlock redlock-bench redlock-sim sanitize sim lint macos model mutants uninstall
+define help_text
+Usual targets:
+  make demo             watch two clients compete for a lock while five servers are killed and restarted
+  make test             install what is missing, and run the usual tests
+  make check            lint, and run the tests that need no server
+  make redlock          build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd chooses other traits
+  make redlock-sim      build the simulator
+  make install          install the programs that have been built, below PREFIX (/usr/local)
+  make uninstall        remove them
+  make deb              make a Debian package
+  make bench            measure the lock beside a bare client, and how each feature scales
+  make docs             build the pages of the API
+
+More tests:
+  make test-traits      the tests that need TLS, PostgreSQL, MySQL or etcd
+  make test-all         also the slow tests, all seeds, and Debian 13
+  make test-compose     on the containers of docker-compose.yml; needs Docker
+  make test-failovers   each failover in each topology, or those in ROWS; needs root
+  make test-debian13    on Redis and Valkey in Debian 13; needs root
+  make test-kubernetes  give the documented manifests to a control plane; needs root
+  make test-portable    on the POSIX calls that macOS uses
+
+Checks:
+  make lint             check the format, the shell scripts and the pages
+  make sim              run all scenarios, and sweeps of SIM_SEEDS seeds (3000)
+  make mutants          check that each deliberate bug is noticed
+  make model            check the rules with spin
+  make budget           check the instructions, allocations and memory of a lock
+  make sanitize         run tests under the thread and address sanitizers
+  make fuzz             fuzz the parsers for two minutes
+  make macos            type-check for macOS
+
+Pages and releases:
+  make charts           draw the charts of the pages
+  make compare          run this library, redis-py and pottery through the same faults
+  make api              name the API breaks since the last release, or SINCE=commit
+  make release          check a release, and make its files; TRIAL=yes skips the checks
+endef
+
 help:
-	@echo "make redlock   build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
-	@echo "make redlock-sim   build the simulator"
-	@echo "make install   install the programs that have been built, with manual pages and completions, below PREFIX (/usr/local)"
-	@echo "make uninstall remove them"
-	@echo "make deb       make a package for this and later releases of Debian or Ubuntu (installs debhelper if it is missing)"
-	@echo "make release   check a release, and make its tar, package and check sums; TRIAL=yes tries it before a release"
-	@echo "make api       name the changes of the public API that break callers of the last release, or of SINCE=commit"
-	@echo "make demo      watch two contenders, and nodes that die and come back (installs what is missing)"
-	@echo "make check     check the format and run the tests that a change of the core needs (a minute)"
-	@echo "make test      install what is missing, and run swift test with a short report"
-	@echo "make test-traits   the tests that need TLS, PostgreSQL, MySQL or etcd"
-	@echo "make test-all  also test other stores, TLS, live faults, all seeds, and Debian 13 where it can"
-	@echo "make test-portable the tests with threads and sockets, on the POSIX calls that macOS uses in place of those of Linux"
-	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
-	@echo "make test-failovers   a lock through each failover in each topology, or only those in ROWS=\"/sentinel/ cut-off\" (needs root)"
-	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
-	@echo "make test-kubernetes   give the documented manifests to the API server and the scheduler of Kubernetes"
-	@echo "make bench     measure the lock beside a bare client, and how the cost of each feature grows; TRAITS= adds stores"
-	@echo "make budget    check the instructions and allocations of a lock and the memory of a lease against their limits"
-	@echo "make sanitize  the tests with threads and sockets under both sanitizers; TRAITS= adds stores"
-	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
-	@echo "make sim       the simulator: all scenarios, small runs in full, and sweeps of SIM_SEEDS seeds (3,000)"
-	@echo "make mutants   check that the simulator or a test notices each deliberate bug"
-	@echo "make compare   run this library, redis-py and pottery through the same faults on real servers (ten minutes)"
-	@echo "make charts    draw the charts of the documentation again, with the simulator"
-	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
-	@echo "make docs      the pages of the API; fails on a public symbol without documentation"
-	@echo "make lint      check the format, the number of targets, and the links of the pages"
-	@echo "make macos     type-check the library, the command and the API tests for macOS (installs what is missing)"
+	@: $(info $(help_text))
 
 demo:
 	@.ci/needs
@@ -90,7 +101,7 @@ bench: redlock-bench redlock redlock-sim
 
 budget: redlock-bench
 	@NEEDS=budget .ci/needs
-	@.ci/budget $(built)-bench
+	@.ci/checks/budget $(built)-bench
 
 check: lint
 	@.ci/needs
@@ -113,10 +124,10 @@ build-trait-tests:
 	@swift build --build-tests --quiet $(TESTED) $(SWIFT_FLAGS)
 
 # The builds without any package trait and with all of them. The second runs only the tests that depend on a trait.
-selection = --filter '$(shell .ci/trait-tests)'
+selection = --filter '$(shell .ci/checks/trait-tests)'
 slow = $(REDLOCK_TEST_SLOW)
 test-traits:
-	@.ci/step plain .ci/plain $(SWIFT_FLAGS)
+	@.ci/step plain .ci/checks/plain $(SWIFT_FLAGS)
 	@NEEDS=traits .ci/needs
 	@REDLOCK_TEST_SLOW=$(slow) .ci/step stores .ci/test $(only_io) $(TESTED) $(SWIFT_FLAGS) $(selection)
 
@@ -125,8 +136,8 @@ test-rest: slow = all
 test-rest: selection =
 test-rest: test-traits
 	@REDLOCK_TEST_SLOW=all .ci/step seeds .ci/test $(subst --skip,--filter,$(only_io)) $(SWIFT_FLAGS)
-	@SWIFT_FLAGS="$(only_io) $(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
-	@SWIFT_FLAGS="--filter RedlockStoreTests --filter RedlockIntegrationTests $(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
+	@SWIFT_FLAGS="$(only_io) $(SWIFT_FLAGS)" .ci/step debian13 .ci/release/debian13 redis
+	@SWIFT_FLAGS="--filter RedlockStoreTests --filter RedlockIntegrationTests $(SWIFT_FLAGS)" .ci/step valkey .ci/release/debian13 valkey
 
 redlock-sim:
 	$(build_program)
@@ -140,33 +151,33 @@ redlock:
 
 # Compiles nothing: `sudo make install` often has no Swift, and would not know the traits of the last build.
 install:
-	@.ci/packaging/install $(built)
+	@.ci/release/install $(built)
 
 uninstall:
-	@.ci/packaging/install --remove
+	@.ci/release/install --remove
 
 deb: redlock redlock-sim
-	@.ci/packaging/deb $(built)
+	@.ci/release/deb $(built)
 
 release:
-	@.ci/packaging/release
+	@.ci/release/run
 
 api:
-	@.ci/api $(SINCE)
+	@.ci/release/api $(SINCE)
 
 test-compose:
 	@.ci/needs
-	@SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/compose
+	@SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/checks/compose
 
 test-failovers:
-	@REDLOCK_TEST_ROWS="$(ROWS)" SERVERS="$(SERVERS)" .ci/failovers $(TESTED) $(SWIFT_FLAGS)
+	@REDLOCK_TEST_ROWS="$(ROWS)" SERVERS="$(SERVERS)" .ci/checks/failovers $(TESTED) $(SWIFT_FLAGS)
 
 test-kubernetes:
-	@.ci/kubernetes
+	@.ci/pages/kubernetes
 
 # If no chroot can be made, prints one line and fails with 78. A chroot needs root, debootstrap and a source of packages.
 test-debian13:
-	@REDLOCK_TEST_SLOW=all SWIFT_FLAGS="$(only_io) $(SWIFT_FLAGS)" .ci/debian13 redis valkey
+	@REDLOCK_TEST_SLOW=all SWIFT_FLAGS="$(only_io) $(SWIFT_FLAGS)" .ci/release/debian13 redis valkey
 
 # The API tests get a process of their own. The other tests start programs, and each fork of a sanitized process holds up all of its threads.
 sanitize: export ASAN_OPTIONS = detect_leaks=0
@@ -179,23 +190,23 @@ sanitize:
 
 fuzz:
 	@.ci/needs
-	@.ci/fuzz
+	@.ci/checks/fuzz
 
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Simulation Tests \
 		$(addprefix docs/examples/service/,Package.swift Sources)
-	@.ci/throttled
-	@.ci/size
-	@.ci/links
+	@.ci/checks/throttled
+	@.ci/checks/shell
+	@.ci/pages/links
 
 macos:
 	@NEEDS=macos .ci/needs
-	@.ci/macos
+	@.ci/checks/macos
 
 sim: redlock-sim
 	@sim=$(built)-sim; set -e; \
 	"$$sim" run Simulation/Scenarios/*/*.sim Simulation/Regressions/*.sim; \
-	"$$sim" explore --depth 1; "$$sim" coverage Simulation/Scenarios/*/*.sim; "$$sim" cost; "$$sim" curves; .ci/binomial "$$sim"; \
+	"$$sim" explore --depth 1; "$$sim" coverage Simulation/Scenarios/*/*.sim; "$$sim" cost; "$$sim" curves; .ci/checks/binomial "$$sim"; \
 	"$$sim" determinism --seeds 200; "$$sim" sweep --seeds $(SIM_SEEDS); \
 	"$$sim" sweep --profile fencing --seed 72000000 --seeds $(SIM_SEEDS); \
 	for profile in clock amnesia chaos operators rollout modes stores restarts; do \
@@ -206,18 +217,18 @@ sim: redlock-sim
 mutants: redlock-sim
 	@$(built)-sim mutants
 	@$(built)-sim explore plain-2 --depth 1 --mutant validity-ignores-elapsed >/dev/null; [ $$? = 1 ]
-	@.ci/mutants
+	@.ci/checks/mutants
 
 # Draws the charts of the documentation again.
 charts: redlock-sim
-	@.ci/charts $(built)-sim
+	@.ci/pages/charts $(built)-sim
 
 compare: redlock-sim
-	@.ci/compare $(built)-sim
+	@.ci/pages/compare $(built)-sim
 
 model:
-	@.ci/model
+	@.ci/checks/model
 
 docs:
 	@NEEDS=traits .ci/needs
-	@.ci/docs $(TESTED) $(SWIFT_FLAGS)
+	@.ci/pages/docc $(TESTED) $(SWIFT_FLAGS)

@@ -220,7 +220,7 @@ if let folder = Context.environment["REDLOCK_MUTATED_SOURCES"] {
     package.targets.removeAll { $0.isTest }
 }
 
-// For .ci/fuzz. libFuzzer has the `main`, so this target links only with it.
+// For .ci/checks/fuzz. libFuzzer has the `main`, so this target links only with it.
 if Context.environment["REDLOCK_FUZZER"] != nil {
     package.targets.append(
         .executableTarget(

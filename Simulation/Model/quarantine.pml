@@ -1,4 +1,4 @@
-// The quarantine, with clock drift, long TTLs and deposed primaries. `.ci/model` checks that these rules give one holder, whether
+// The quarantine, with clock drift, long TTLs and deposed primaries. `.ci/checks/model` checks that these rules give one holder, whether
 // or not the holder ever reclaims its key:
 //
 //  1. A node that may have lost locks grants nothing for QUARANTINE, which outlasts a lease of COVERED ticks.
@@ -14,7 +14,7 @@
 
 // ---- Bounds ----
 //
-// `.ci/model` sets TTL, COVERED, CONFIRMATION, ATTEMPT and DRIFT, in ticks of the clients' clocks. A key or a quarantine may end
+// `.ci/checks/model` sets TTL, COVERED, CONFIRMATION, ATTEMPT and DRIFT, in ticks of the clients' clocks. A key or a quarantine may end
 // DRIFT early. ATTEMPT + DRIFT <= COVERED <= TTL. There are NODES nodes, which may lose data RESTARTS times in all.
 // With DEPOSES, each loss is a failover, and the old primary may go on answering.
 

@@ -1,5 +1,5 @@
 /*
- * The rules of docs/internals/algorithm.md for three nodes, two clients and one resource. `.ci/model` checks them.
+ * The rules of docs/internals/algorithm.md for three nodes, two clients and one resource. `.ci/checks/model` checks them.
  *
  * Time passes in ticks, and any number of ticks may pass between two steps. So every client can be paused anywhere, and
  * every command can be late or never arrive. A node's answer is a flag that the client may read at any later time, or never.

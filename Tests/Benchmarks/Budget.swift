@@ -6,7 +6,7 @@ import RedlockServers
 /// `redlock-bench budget`: fails if a lock needs more allocations or memory than it did. Small losses add up, and no
 /// timing shows them.
 ///
-/// The counts are those of a release build with default settings. .ci/budget preloads the library that counts.
+/// The counts are those of a release build with default settings. .ci/checks/budget preloads the library that counts.
 enum Budget {
     static let subcommand = Subcommand(
         "budget", summary: "checks the allocations of a cycle, and the heap bytes of a lease",
@@ -14,7 +14,7 @@ enum Budget {
             try await Task.detached { try await isKept() }.value ? 0 : 1
         })
 
-    /// .ci/budget runs this under callgrind, and has the limit of instructions.
+    /// .ci/checks/budget runs this under callgrind, and has the limit of instructions.
     static let cyclesSubcommand = Subcommand(
         "cycles", summary: "runs rounds of cycles for a profiler, and prints the cycles of a round",
         run: { _ in

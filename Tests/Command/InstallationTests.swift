@@ -83,7 +83,7 @@ struct InstallationTests {
         #expect(try await steps("redlock", "TRAITS=MySQL Etcd").hasPrefix("NEEDS=MySQL,Etcd .ci/needs"))
         #expect(try await steps("redlock", "TRAITS=").contains("--product redlock  --scratch-path .build-traits"))
         #expect(try await !steps("redlock").contains("redlock-sim"))
-        #expect(try await steps("install") == ".ci/packaging/install .build-traits/release/redlock")
+        #expect(try await steps("install") == ".ci/release/install .build-traits/release/redlock")
     }
 
     @Test(
@@ -93,7 +93,7 @@ struct InstallationTests {
         let folder = try TemporaryFolder()
         let root = "\(folder.path)/root"
         _ = try await Programs.run(["ln", "-s"] + files.map { "\(buildFolder)/\($0)" } + [folder.path])
-        let script = ["env", "DESTDIR=", "PREFIX=\(root)", TextFile.path(of: ".ci/packaging/install")]
+        let script = ["env", "DESTDIR=", "PREFIX=\(root)", TextFile.path(of: ".ci/release/install")]
         #expect(try await Programs.run(script + ["\(folder.path)/redlock"]).status == .exited(0))
         #expect(Files.names(in: "\(root)/bin") == [files[0]])
         #expect(try await Programs.run(script + ["--remove"]).status == .exited(0))
@@ -104,7 +104,7 @@ struct InstallationTests {
     func install() async throws {
         let folder = try TemporaryFolder()
         let script = [
-            "env", "DESTDIR=\(folder.path)", "PREFIX=/opt/redlock", TextFile.path(of: ".ci/packaging/install"),
+            "env", "DESTDIR=\(folder.path)", "PREFIX=/opt/redlock", TextFile.path(of: ".ci/release/install"),
         ]
         #expect(try await Programs.run(script + [Programs.redlock]).status == .exited(0))
         let root = "\(folder.path)/opt/redlock"

@@ -2,7 +2,7 @@ import Redlock
 import RedlockTesting
 import Testing
 
-// .ci/examples compiles this folder together with the examples of the documentation, and runs the tests.
+// .ci/pages/examples compiles this folder together with the examples of the documentation, and runs the tests.
 
 /// An example that does some work under a lock.
 struct Recipe: Sendable, CustomTestStringConvertible {
@@ -14,7 +14,7 @@ struct Recipe: Sendable, CustomTestStringConvertible {
     var hasMinimumHold = false
     let run: @Sendable (Redlock) async throws -> Void
 
-    /// The examples that only declare something. .ci/examples lists the others in `printedRecipes`.
+    /// The examples that only declare something. .ci/pages/examples lists the others in `printedRecipes`.
     static let declared = [
         Recipe(testDescription: "Reports", names: ["report"], isScheduled: true) {
             try await Reports(redlock: $0).run()

@@ -1,4 +1,4 @@
-// Preloaded by .ci/budget: counts the allocations of a process, and passes them on to glibc.
+// Preloaded by .ci/checks/budget: counts the allocations of a process, and passes them on to glibc.
 #include <errno.h>
 #include <malloc.h>
 #include <stdatomic.h>

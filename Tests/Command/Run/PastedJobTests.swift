@@ -8,7 +8,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-/// Runs the command lines of the pages, by a shell instead of systemd, Kubernetes and cron. `.ci/container` runs them
+/// Runs the command lines of the pages, by a shell instead of systemd, Kubernetes and cron. `.ci/pages/container` runs them
 /// under systemd and in the image.
 @Suite("Commands that people paste", .throttled(.servers))
 struct PastedJobTests {

@@ -9,7 +9,7 @@ import Testing
 private let lastRelease = environmentVariable("REDLOCK_TEST_LAST_RELEASE")
 
 @Suite(
-    "The last release runs beside this build", .enabled(if: lastRelease != nil, "run .ci/side-by-side"),
+    "The last release runs beside this build", .enabled(if: lastRelease != nil, "run .ci/release/side-by-side"),
     .timeLimit(.minutes(5)), .throttled(.servers))
 struct LastReleaseTests {
     private static let rounds = 10

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-/// The five containers of docker-compose.yml, which `.ci/compose` has started.
+/// The five containers of docker-compose.yml, which `.ci/checks/compose` has started.
 struct ComposeCluster {
     static let nodes = 5
     static let firstPort: UInt16 = 7_101

@@ -17,7 +17,7 @@ COPY . /redlock
 # Installs what is missing for the build.
 RUN make -C /redlock redlock && install -D --strip /redlock/.build-traits/release/redlock /image/usr/local/bin/redlock \
     && mkdir -p /image/usr/local/share/doc/redlock \
-    && /redlock/.ci/packaging/hiredis-license >/image/usr/local/share/doc/redlock/LICENSE.hiredis
+    && /redlock/.ci/release/hiredis-license >/image/usr/local/share/doc/redlock/LICENSE.hiredis
 WORKDIR /image
 # The command loads libssl at its first use, so ldd does not find it by itself.
 RUN cp --parents --dereference /bin/busybox /etc/ssl/certs/ca-certificates.crt \
