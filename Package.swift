@@ -105,7 +105,7 @@ let simulation: [Target] = [
     .target(
         name: "RedlockServers",
         dependencies: base + ["CRedlockLinux", "RedlockHost", "RedlockJSON", "RedlockRedis", sql, openSSL],
-        path: "Simulation/Servers",
+        path: "Simulation/LocalServers",
         linkerSettings: ["ssl", "crypto"].map { .linkedLibrary($0, .when(traits: ["TLS"])) }),
     // The simulator's faults on those servers.
     .target(
@@ -115,9 +115,19 @@ let simulation: [Target] = [
     .target(name: "CRedlockClockShim", path: "Simulation/ClockShim"),
     .executableTarget(
         name: "RedlockSimulator", dependencies: ["RedlockCommandSupport", "RedlockLive"], path: "Simulation/Command"),
+]
+
+/// Programs that exercise the library, and do not ship.
+let tools: [Target] = [
     .executableTarget(
         name: "RedlockDemo", dependencies: ["Redlock", "RedlockAdmin", "RedlockCommandSupport", "RedlockServers"],
-        path: "Simulation/Demo"),
+        path: "Tests/Tools/Demo"),
+    .executableTarget(
+        name: "RedlockLockWorker", dependencies: ["Redlock", "RedlockServers"], path: "Tests/Tools/LockWorker"),
+    .executableTarget(
+        name: "RedlockBenchmarks",
+        dependencies: ["RedlockAdmin", "RedlockCommandSupport", "RedlockServers", "RedlockTesting"],
+        path: "Tests/Tools/Benchmarks"),
 ]
 
 let tests: [Target] = [
@@ -125,12 +135,6 @@ let tests: [Target] = [
     .testTarget(
         name: "RedlockTestSupport", dependencies: ["RedlockIO", "RedlockPlatform"], path: "Tests/Support",
         exclude: ["empty.conf"]),
-    .executableTarget(
-        name: "RedlockLockWorker", dependencies: ["Redlock", "RedlockServers"], path: "Tests/LockWorker"),
-    .executableTarget(
-        name: "RedlockBenchmarks",
-        dependencies: ["RedlockAdmin", "RedlockCommandSupport", "RedlockServers", "RedlockTesting"],
-        path: "Tests/Benchmarks"),
     .testTarget(
         name: "RedlockCoreTests",
         dependencies: ["RedlockAdmin", "RedlockHost", "RedlockSimulation", "RedlockTestSupport"],
@@ -195,7 +199,7 @@ let package = Package(
 
 // The tools and most tests need /proc, LD_PRELOAD or timers of Linux.
 if isLinux {
-    package.targets += simulation + tests
+    package.targets += simulation + tools + tests
     package.products += [
         .executable(name: "redlock-bench", targets: ["RedlockBenchmarks"]),
         .executable(name: "redlock-demo", targets: ["RedlockDemo"]),
@@ -224,6 +228,6 @@ if let folder = Context.environment["REDLOCK_MUTATED_SOURCES"] {
 if Context.environment["REDLOCK_FUZZER"] != nil {
     package.targets.append(
         .executableTarget(
-            name: "RedlockFuzzer", dependencies: ["RedlockCLI"], path: "Tests/Fuzzer",
+            name: "RedlockFuzzer", dependencies: ["RedlockCLI"], path: "Tests/Tools/Fuzzer",
             swiftSettings: [.unsafeFlags(["-parse-as-library"])]))
 }
