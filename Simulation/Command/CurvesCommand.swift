@@ -3,14 +3,9 @@ import RedlockSimulation
 
 /// `curves`: simulates faults of growing size, to check that a slightly larger fault does not cause a lasting outage.
 enum CurvesCommand {
-    private static let page = "docs/comparison.md"
-
     static let subcommand = Subcommand(
-        "curves", summary: "checks faults of growing size against the documented limits",
-        options: [
-            .init("limits", value: .text("FILE"), help: "Markdown page with the table of limits"),
-            .init("svg", value: .output("FILE"), help: "draw the curves as one chart"),
-        ],
+        "curves", summary: "checks faults of growing size against their limits",
+        options: [.init("svg", value: .output("FILE"), help: "draw the curves as one chart")],
         notes: """
             Prints the failed requests and lost locks of each run, with ! if the service did
             not recover. Exits with 3 in that case, or if anything fails within a limit.
@@ -18,8 +13,7 @@ enum CurvesCommand {
         run: { try run($0).rawValue })
 
     private static func run(_ arguments: Arguments) throws -> ExitCode {
-        let limits = try File.text(arguments.value("limits") ?? page)
-        let results = try Curve.all.map { try $0.measure(against: limits) }
+        let results = try Curve.all.map { try $0.measure() }
         try arguments.write(CurveResult.chart(of: results), toFileOf: "svg")
         let problems = results.flatMap(\.problems)
         Console.say(results.flatMap(\.lines) + problems)

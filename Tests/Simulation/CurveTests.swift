@@ -1,4 +1,3 @@
-import RedlockPlatform
 import RedlockTestSupport
 import Testing
 
@@ -10,11 +9,11 @@ struct CurveTests {
     private static let holder =
         "ttl 6s\nat 0s client 1 acquires\nat 16s client 2 acquires lock 2\nlocks 2\nduration 25s"
 
-    private func stalls(of sizes: [Double], under workload: String, limit: Int) throws -> CurveResult {
-        let curve = Curve(name: "Stall", unit: "s", sizes: sizes) {
+    private func stalls(of sizes: [Double], under workload: String, limit: Double) throws -> CurveResult {
+        let curve = Curve(name: "Stall", unit: "s", sizes: sizes, limit: limit) {
             ["\(workload)\nat 1s pause node 1 for \(Format.number($0))s"]
         }
-        return try curve.measure(against: "| Restart | 1 s |\n| Stall | \(limit) s |")
+        return try curve.measure()
     }
 
     @Test("A failed request or a lost lock is a problem only up to the limit", arguments: [requests, holder])
@@ -47,14 +46,8 @@ struct CurveTests {
         #expect(outcome.losses == 0)
     }
 
-    @Test("A limit must be one of the sizes that are played")
-    func unplayedLimit() {
-        #expect(throws: (any Error).self) { try stalls(of: [1, 9], under: Self.holder, limit: 5) }
-    }
-
-    @Test("The documentation has a limit for each curve")
-    func documented() throws {
-        let page = try #require(Files.text(of: repositoryRoot + "/docs/comparison.md"))
-        for curve in Curve.all { #expect(throws: Never.self) { try curve.limit(in: page) } }
+    @Test("The limit of each curve is one of the sizes that are played")
+    func playedLimit() {
+        for curve in Curve.all { #expect(curve.sizes.contains(curve.limit), "\(curve.name)") }
     }
 }

@@ -4,9 +4,8 @@ import RedlockPlatform
 /// An experiment that injects one fault into a single node, at growing sizes.
 ///
 /// A test of only one size would miss a sharp rise in failures at a nearby size. So each size is simulated with the
-/// default settings, and with a textbook client that waits 5 s. Nothing may fail up to a documented limit, and the
-/// service must recover at every size. The limit is read from the documentation itself, so the check and the
-/// documentation cannot disagree.
+/// default settings, and with a textbook client that waits 5 s. Nothing may fail up to the curve's limit, and the
+/// service must recover at every size.
 package struct Curve: Sendable {
     /// One run, with this library and with the patient client.
     struct Sample: Sendable {
@@ -17,13 +16,14 @@ package struct Curve: Sendable {
         let hasRecovered: Bool
     }
 
-    /// The first cell of the curve's row in the table of limits.
     let name: String
     /// What the sizes measure, as the title of an axis.
     var quantity = "length of the fault"
     let unit: String
     /// In ascending order.
     let sizes: [Double]
+    /// The largest size at which no request fails and no lock is lost.
+    let limit: Double
     /// The descriptions that are played for a size.
     let stories: @Sendable (Double) -> [String]
 
@@ -33,18 +33,8 @@ package struct Curve: Sendable {
 
     func label(_ size: Double) -> String { "\(Format.number(size)) \(unit)" }
 
-    /// Reads the limit from a row of a Markdown table, such as `| Restart | 4 s |`. Only a size that is played can be a
-    /// limit.
-    func limit(in page: String) throws -> Double {
-        guard let limit = sizes.first(where: { page.contains("| \(name) | \(label($0)) |") }) else {
-            throw UsageError("the page needs a row '| \(name) | LIMIT |' with \(sizes.map(label).alternatives)")
-        }
-        return limit
-    }
-
-    /// - Parameter page: The Markdown text that has the table of limits.
-    package func measure(against page: String) throws -> CurveResult {
-        try CurveResult(curve: self, limit: limit(in: page), points: sizes.map { ($0, try samples(at: $0)) })
+    package func measure() throws -> CurveResult {
+        try CurveResult(curve: self, points: sizes.map { ($0, try samples(at: $0)) })
     }
 
     private func samples(at size: Double) throws -> [Sample] {
@@ -76,18 +66,20 @@ package struct Curve: Sendable {
 extension Curve {
     package static let all = [
         // With the automatic quarantine, requests fail after a restart of any length.
-        Curve(name: "Restart (quarantine 3 s)", unit: "s", sizes: outages) {
+        Curve(name: "Restart (quarantine 3 s)", unit: "s", sizes: outages, limit: 4) {
             ["quarantine 3s\n" + requests(during: "restart node 1", seconds: $0)]
         },
-        Curve(name: "Stall", unit: "s", sizes: outages) { [requests(during: "pause node 1", seconds: $0)] },
+        Curve(name: "Stall", unit: "s", sizes: outages, limit: 5) { [requests(during: "pause node 1", seconds: $0)] },
         Curve(
             name: "Latency", quantity: "mean round-trip time", unit: "s",
-            sizes: [0.25, 0.5, 0.75, 1, 1.25, 1.5, 1.75, 2]
+            sizes: [0.25, 0.5, 0.75, 1, 1.25, 1.5, 1.75, 2], limit: 0.75
         ) {
             [requests(during: "delay node 1 by \(Format.number($0))s", seconds: 30)]
         },
-        Curve(name: "Fleet", quantity: "number of leaders", unit: "leaders", sizes: [4, 8, 12, 16, 24, 32, 40, 48, 64])
-        { size in
+        Curve(
+            name: "Fleet", quantity: "number of leaders", unit: "leaders", sizes: [4, 8, 12, 16, 24, 32, 40, 48, 64],
+            limit: 64
+        ) { size in
             ["pause node 1", "restart node 1"].map { leaders(Int(size), during: $0) }
         },
     ]
@@ -105,9 +97,9 @@ extension Curve {
     }
 
     /// Each process holds a lock of its own, and asks for a second one a minute after the fault, when the quarantine
-    /// has ended. Expensive connections stand for a larger fleet than the simulator can run. The processes start one
-    /// after the other, and the node shows its replicas, because otherwise the routine dials would overload the node
-    /// before the fault.
+    /// has ended. Expensive connections stand for a larger fleet than the simulator can run: one leader is like 100
+    /// whose TLS handshakes take 1 ms. The processes start one after the other, and the node shows its replicas,
+    /// because otherwise the routine dials would overload the node before the fault.
     private static func leaders(_ count: Int, during fault: String) -> String {
         let steps = (1...count).map { client in
             let start = client * 15_000 / count

@@ -1,15 +1,14 @@
-/// The results of a ``Curve`` at each fault size, and the documented size up to which nothing may fail.
+/// The results of a ``Curve`` at each fault size.
 package struct CurveResult: Sendable {
     let curve: Curve
-    let limit: Double
     let points: [(size: Double, samples: [Curve.Sample])]
 
     /// The smallest run that fails within the limit, and the smallest that does not recover, each with its command
     /// line.
     package var problems: [String] {
         let runs = points.flatMap { size, samples in samples.map { (size: size, sample: $0) } }
-        let early = runs.first { $0.size <= limit && $0.sample.failures > 0 }.map { size, sample in
-            "\(curve.name): failures at \(curve.label(size)), but the documented limit is \(curve.label(limit)): \(sample.command)"
+        let early = runs.first { $0.size <= curve.limit && $0.sample.failures > 0 }.map { size, sample in
+            "\(curve.name): failures at \(curve.label(size)), within the limit of \(curve.label(curve.limit)): \(sample.command)"
         }
         let lasting = runs.first { !$0.sample.hasRecovered }.map { size, sample in
             "\(curve.name): no recovery at \(curve.label(size)): \(sample.command)"
@@ -24,7 +23,7 @@ package struct CurveResult: Sendable {
             let patient = samples.map { "\($0.patientFailures)" }.joined(separator: " ")
             return "  \(curve.label(size)): \(ours) (patient client: \(patient))"
         }
-        return ["\(curve.name), documented up to \(curve.label(limit))"] + rows
+        return ["\(curve.name), limit \(curve.label(curve.limit))"] + rows
     }
 
     /// One SVG file with a panel for each curve in which something fails.
