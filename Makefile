@@ -198,6 +198,7 @@ lint:
 	@.ci/checks/throttled
 	@.ci/checks/shell
 	@.ci/pages/links
+	@.ci/pages/figures
 
 macos:
 	@NEEDS=macos .ci/needs

@@ -16,15 +16,12 @@ struct Recipe: Sendable, CustomTestStringConvertible {
 
     /// The examples that only declare something. .ci/pages/examples lists the others in `printedRecipes`.
     static let declared = [
-        Recipe(testDescription: "Reports", names: ["report"], isScheduled: true) {
-            try await Reports(redlock: $0).run()
-        },
         Recipe(testDescription: "setTotal", names: ["invoice:42"]) { redlock in
             try await setTotal(1, redlock: redlock) { _, _ in
                 try await write()
                 return 1
             }
-        },
+        }
     ]
 }
 

@@ -21,7 +21,7 @@ final class LiveStore: LiveServer {
         case .etcd: server = try EtcdServer.started()
         #endif
         default:
-            throw LiveError("this build has no support for \(store.rawValue) nodes; see docs/stores.md")
+            throw LiveError("this build has no support for \(store.rawValue) nodes; see docs/support.md#package-traits")
         }
     }
 

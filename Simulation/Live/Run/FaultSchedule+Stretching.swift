@@ -71,7 +71,7 @@ extension FaultSchedule {
             return "a real node has one replica: it can fail over only once, and cannot also be killed or restarted"
         }
         if let store = options.stores.first(where: { !$0.isBuilt }) {
-            return "this build has no support for \(store.rawValue) nodes (docs/stores.md)"
+            return "this build has no support for \(store.rawValue) nodes (docs/support.md#package-traits)"
         }
         if options.rollout != nil {
             return "a rollout cannot be run on real servers: its clients keep their list of nodes"

@@ -5,7 +5,12 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-/// The table of failovers in support.md. `make test-failovers` plays its rows.
+/// Takes a held lock through each failover, on real servers and with the client's default settings.
+///
+/// Each row has one topology and one fault. The holder must work to its end, no other client may begin beside it, and
+/// the waiting clients must follow. Half of the rows use a fenced lock, and check that the tokens rise. Where a replica
+/// can lag, each crash and partition is also played with a replica that lacks the key. In one more row for each
+/// topology, the holder is cut off while its key is lost, and must be stopped before another client begins.
 @Suite("A lock through each failover in each topology", .throttled(.servers))
 struct FailoverTests {
     /// A row mostly waits, so many fit on two processors.
@@ -44,19 +49,6 @@ struct FailoverTests {
             print("row \(row.title): right")
         } catch {
             Issue.record("row \(row.title): \(error)")
-        }
-    }
-
-    @Test("support.md says `holds` for exactly the events that have a row")
-    func page() {
-        let columns: [[Failover.Event]] = [
-            [.killed], [.frozen], [.off], [.cutOff], [.planned], [.proxyFrozen, .proxyClosing],
-        ]
-        let lines = TextFile.lines(of: "docs/support.md").drop { $0 != "## Failovers" }
-        for (family, topologies) in Dictionary(grouping: Topology.all, by: \.family) {
-            let events = Set(topologies.flatMap(\.events))
-            let cells = lines.first { $0.hasPrefix("| \(family) |") }?.split(separator: "|").dropFirst()
-            #expect(cells?.map { $0 == " holds " } == columns.map(events.isSuperset), "\(family)")
         }
     }
 }

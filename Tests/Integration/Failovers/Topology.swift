@@ -15,8 +15,6 @@ struct Topology: Sendable {
     }
 
     let name: String
-    /// The line of the table in support.md that this topology belongs to.
-    let family: String
     let events: [Failover.Event]
     var route = Route.name
     /// Whether a successor can lack a key that the primary has granted.
@@ -39,20 +37,20 @@ extension Topology {
 
     private static var redis: [Topology] {
         var all = [
-            Topology(name: "redis", family: "Redis", events: proxied) { _ in try await ReplicatedRedis() },
-            Topology(name: "redis-two-addresses", family: "Redis", events: managed, route: .twoAddresses) { _ in
+            Topology(name: "redis", events: proxied) { _ in try await ReplicatedRedis() },
+            Topology(name: "redis-two-addresses", events: managed, route: .twoAddresses) { _ in
                 try await ReplicatedRedis()
             },
-            Topology(name: "redis-virtual-ip", family: "Redis", events: managed, route: .virtualIP) { _ in
+            Topology(name: "redis-virtual-ip", events: managed, route: .virtualIP) { _ in
                 try await ReplicatedRedis()
             },
-            Topology(name: "redis-without-run-id", family: "Redis", events: [.killed, .planned]) { _ in
+            Topology(name: "redis-without-run-id", events: [.killed, .planned]) { _ in
                 try await ReplicatedRedis(hidesRunID: true)
             },
         ]
         #if TLS
         all.append(
-            Topology(name: "redis-tls", family: "Redis with TLS", events: proxied) { _ in
+            Topology(name: "redis-tls", events: proxied) { _ in
                 try await ReplicatedRedis(usesTLS: true)
             })
         #endif
@@ -60,26 +58,26 @@ extension Topology {
     }
 
     private static let sentinel = [
-        Topology(name: "sentinel", family: "Sentinel", events: managed + partitions) {
+        Topology(name: "sentinel", events: managed + partitions) {
             try SentinelSet(.list(3), in: $0)
         },
-        Topology(name: "sentinel-two", family: "Sentinel", events: [.off] + partitions) {
+        Topology(name: "sentinel-two", events: [.off] + partitions) {
             try SentinelSet(.list(2), in: $0)
         },
-        Topology(name: "sentinel-service", family: "Sentinel", events: managed + partitions) {
+        Topology(name: "sentinel-service", events: managed + partitions) {
             try SentinelSet(.service, in: $0)
         },
-        Topology(name: "sentinel-name", family: "Sentinel", events: [.off] + partitions) {
+        Topology(name: "sentinel-name", events: [.off] + partitions) {
             try SentinelSet(.name, in: $0)
         },
     ]
 
     private static let cluster = [
-        Topology(name: "cluster", family: "Redis Cluster", events: managed + partitions) {
+        Topology(name: "cluster", events: managed + partitions) {
             try ShardedRedis(namesOwner: false, in: $0)
         },
         Topology(
-            name: "cluster-member", family: "Redis Cluster", events: managed + partitions,
+            name: "cluster-member", events: managed + partitions,
             eventsWithNewProcess: [.planned] + partitions
         ) { try ShardedRedis(namesOwner: true, in: $0) },
     ]
@@ -87,16 +85,16 @@ extension Topology {
     private static var postgreSQL: [Topology] {
         #if PostgreSQL
         [
-            Topology(name: "postgresql", family: "PostgreSQL", events: proxied) { _ in
+            Topology(name: "postgresql", events: proxied) { _ in
                 try await ReplicatedPostgreSQL(.address)
             },
-            Topology(name: "postgresql-two-addresses", family: "PostgreSQL", events: managed, route: .twoAddresses) {
+            Topology(name: "postgresql-two-addresses", events: managed, route: .twoAddresses) {
                 _ in try await ReplicatedPostgreSQL(.address)
             },
-            Topology(name: "postgresql-list", family: "PostgreSQL", events: managed) { _ in
+            Topology(name: "postgresql-list", events: managed) { _ in
                 try await ReplicatedPostgreSQL(.list)
             },
-            Topology(name: "pgbouncer", family: "PgBouncer", events: proxied) { _ in
+            Topology(name: "pgbouncer", events: proxied) { _ in
                 try await ReplicatedPostgreSQL(.pooler)
             },
         ]
@@ -108,15 +106,15 @@ extension Topology {
     private static var mySQL: [Topology] {
         #if MySQL
         [
-            Topology(name: "mariadb", family: "MariaDB", events: proxied) { _ in try await ReplicatedMySQL(.mariaDB) },
+            Topology(name: "mariadb", events: proxied) { _ in try await ReplicatedMySQL(.mariaDB) },
             Topology(
-                name: "mysql", family: "MySQL", events: proxied, isInstalled: MySQLServer.Product.mySQL.isInstalled
+                name: "mysql", events: proxied, isInstalled: MySQLServer.Product.mySQL.isInstalled
             ) { _ in try await ReplicatedMySQL(.mySQL) },
             Topology(
-                name: "mysql-tls", family: "MySQL", events: proxied, isInstalled: MySQLServer.Product.mySQL.isInstalled
+                name: "mysql-tls", events: proxied, isInstalled: MySQLServer.Product.mySQL.isInstalled
             ) { _ in try await ReplicatedMySQL(.mySQL, usesTLS: true) },
             Topology(
-                name: "galera", family: "Galera", events: proxied + [.cutOff], canLoseKeys: false,
+                name: "galera", events: proxied + [.cutOff], canLoseKeys: false,
                 isInstalled: GaleraMember.isInstalled
             ) { _ in try await GaleraCluster() },
         ]
@@ -128,10 +126,10 @@ extension Topology {
     private static var etcd: [Topology] {
         #if Etcd
         [
-            Topology(name: "etcd", family: "etcd", events: managed + [.cutOff], canLoseKeys: false) {
+            Topology(name: "etcd", events: managed + [.cutOff], canLoseKeys: false) {
                 try EtcdMembers(isBehindService: false, in: $0)
             },
-            Topology(name: "etcd-service", family: "etcd", events: managed + [.cutOff], canLoseKeys: false) {
+            Topology(name: "etcd-service", events: managed + [.cutOff], canLoseKeys: false) {
                 try EtcdMembers(isBehindService: true, in: $0)
             },
         ]

@@ -210,14 +210,6 @@ struct SQLNodeTests {
         await redlock.shutdown()
     }
 
-    @Test("docs/stores.md has the SQL that creates the table", arguments: SQLStore.allCases)
-    func documentation(of store: SQLStore) throws {
-        let blocks = TextFile.lines(of: "docs/stores.md").split(separator: "```sql").dropFirst()
-            .map { $0.prefix { $0 != "```" }.joined(separator: "\n") }
-        let table = try store.table
-        #expect(blocks.contains { $0 == table })
-    }
-
     @Test("Settings of the user that would break the lock have no effect", arguments: SQLStore.allCases)
     func settings(on store: SQLStore) async throws {
         let server = try await store.start()

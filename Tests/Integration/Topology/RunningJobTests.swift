@@ -6,8 +6,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-/// The table of topologies.md: what a running job and a service see when their servers restart or fail over. Neither
-/// has any options.
+/// What a running job and a service see when their servers restart or fail over. Neither has any options.
 @Suite("A running job and a service with default settings", .throttled(.servers))
 struct RunningJobTests {
     enum Event: String, CaseIterable {
@@ -21,17 +20,8 @@ struct RunningJobTests {
         case slot = "The hash slot moves"
     }
 
-    @Test("topologies.md has a table row for each tested server event")
-    func page() {
-        let rows = TextFile.lines(of: "docs/operations/topologies.md")
-        for event in Event.allCases {
-            let start = "| \(event.rawValue) | keeps its lock | **fail**"
-            #expect(rows.contains { $0.hasPrefix(start) })
-        }
-    }
-
     @Test(
-        "In each documented server event, a running job keeps its lock and no second job starts",
+        "In each server event, a running job keeps its lock and no second job starts",
         .slowInCI("each event begins a quarantine"))
     func keepsItsLock() async throws {
         try await withThrowingDiscardingTaskGroup { group in
