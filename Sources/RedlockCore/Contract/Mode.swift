@@ -13,7 +13,12 @@ package enum Mode: Hashable, Sendable {
 
     /// Whether several clients can hold the resource in this mode at the same time. If so, a node stores an entry for
     /// each holder in addition to the key.
-    package var hasSharedHolders: Bool { Want(self) != .whole }
+    package var hasSharedHolders: Bool {
+        switch self {
+        case .exclusive, .several: false
+        case .shared, .permit: true
+        }
+    }
 
     /// The name of the mode, for use in messages.
     package var name: String {
