@@ -5,7 +5,8 @@ extension NodeFindings {
     /// Reports a Sentinel or a replica, because locks need a primary. Also reports the failover risk of a primary that
     /// has replicas.
     static func role(_ server: ServerReport, expected: Expectations) -> [Finding] {
-        if server.mode == .sentinel {
+        switch server.mode {
+        case .sentinel:
             return [
                 Finding(
                     .problem, code: .sentinel, seen: "this is a Sentinel, not a server",
@@ -14,6 +15,7 @@ extension NodeFindings {
                         "List all Sentinels and the primary's name in one URL: redis+sentinel://a:26379,b:26379,c:26379/NAME",
                     costsVote: true)
             ]
+        case .standalone, .cluster, nil: break
         }
         if server.isReplica == true {
             return [
