@@ -10,7 +10,7 @@ struct WaiterQueue: Sendable {
 
     var count: Int { links.count - 1 }
     var isEmpty: Bool { count == 0 }
-    var first: Int? { next(after: Self.sentinel) }
+    var first: Int? { isEmpty ? nil : oldest }
 
     /// All session indices, oldest first.
     var all: some Sequence<Int> { sequence(first: oldest) { links[$0]?.newer }.prefix(count) }
