@@ -75,7 +75,7 @@ struct CounterRemoval: Sendable {
                 }
             }
         } catch {
-            report.failure = NodeFindings.unreachable(error, timeout: Self.stepTimeout).seen
+            report.failure = error.message(timeout: Self.stepTimeout)
         }
         return report
     }

@@ -35,11 +35,9 @@ extension NodeFindings {
     }
 
     /// Returns the finding for a failed TLS connection, with advice for the specific cause.
-    static func tls(_ failure: TLSFailure) -> Finding {
+    static func tls(_ failure: TLSFailure, seen: String) -> Finding {
         func finding(_ code: Finding.Code, _ change: String) -> Finding {
-            Finding(
-                .problem, code: code, seen: "the TLS connection failed (\(failure.description))",
-                risk: "Its vote does not count.", change: change, costsVote: true)
+            Finding(.problem, code: code, seen: seen, risk: noVote, change: change, costsVote: true)
         }
         switch failure.kind {
         case .name:

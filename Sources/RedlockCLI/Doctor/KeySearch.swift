@@ -158,7 +158,7 @@ struct KeySearch: Sendable {
                 }
             }
         } catch {
-            result.failure = NodeFindings.unreachable(error, timeout: stepTimeout).seen
+            result.failure = error.message(timeout: stepTimeout)
         }
         return result
     }

@@ -1,27 +1,6 @@
 import RedlockCore
 import RedlockRedis
 
-/// The reason why a node could not be queried.
-enum ProbeFailure: Error, Hashable, Sendable {
-    case connection(BlockingConnection.Failure)
-    /// The host name lookup did not finish before the deadline.
-    case lookUpTimedOut
-    /// Authentication failed, with this error from the server.
-    case signIn(String)
-    /// The database of the URL cannot be selected.
-    case database(String)
-    /// The server rejects the connection with this error, because of protected mode or too many clients.
-    case turnedAway(String)
-    /// The node is reachable, but refuses to serve locks to this client. The message includes the remedy.
-    case givesNoLocks(String)
-    /// No usable primary was found through the Sentinels or the cluster members. The message gives the reason.
-    case noPrimary(String)
-    /// The server answers PING but closes the connection on INFO, as proxies such as twemproxy do.
-    case limitedProxy
-    /// The server requires TLS, but the URL does not enable TLS.
-    case speaksTLS
-}
-
 /// The raw replies of a Redis node to the doctor's commands.
 struct NodeAnswers: Sendable {
     /// The commands that the doctor sends in addition to a client's normal handshake.

@@ -16,15 +16,6 @@ struct StoreAnswers: Sendable {
 }
 
 extension Probe {
-    /// Starts a transport on an event loop of its own. The caller must end it.
-    static func startTransport(_ make: (EventLoop) -> any Transport) throws(ProbeFailure) -> BlockingTransport {
-        do throws(EventLoop.SystemError) {
-            return try BlockingTransport(make)
-        } catch {
-            throw .connection(.noDescriptor(error.description))
-        }
-    }
-
     /// Connects to a node of any store, and collects its handshake and clock readings. Blocks the calling thread.
     static func ask(
         _ address: NodeAddress, by makeTransport: TransportMaker, until deadline: Int64
