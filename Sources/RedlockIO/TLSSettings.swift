@@ -1,5 +1,3 @@
-internal import RedlockPlatform
-
 /// TLS settings of a node: which certificates to trust, and which one to present.
 package struct TLSSettings: Hashable, Sendable {
     /// PEM file with the trusted CA certificates. Nil to use the system's trust store.

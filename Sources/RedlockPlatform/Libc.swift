@@ -10,6 +10,15 @@
 @_exported public import Glibc
 #endif
 
+/// Whether this is a build for macOS.
+package var isMacOS: Bool {
+    #if canImport(Darwin)
+    true
+    #else
+    false
+    #endif
+}
+
 /// The system's message for an error number.
 package func describeError(_ number: Int32) -> String {
     unsafe withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { buffer in

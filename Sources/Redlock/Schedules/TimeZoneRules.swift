@@ -1,3 +1,4 @@
+internal import RedlockIO
 internal import RedlockPlatform
 
 /// A time zone, loaded from its file in the system's time zone database (RFC 8536).

@@ -1,5 +1,6 @@
 #if TLS
 internal import CRedlockOpenSSL
+internal import RedlockIO
 internal import RedlockPlatform
 
 let libsslLibrary = unsafe DynamicLibrary(redlock_libssl(), package: InstallAdvice.openSSLPackage) {
