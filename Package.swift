@@ -29,9 +29,11 @@ let etcd = Target.Dependency.target(name: "RedlockEtcd", condition: .when(traits
 let library: [Target] = [
     // The decisions. It imports nothing.
     .target(name: "RedlockCore"),
-    // The C library, all that differs between operating systems, and the text of settings and messages.
+    // The C library, all that differs between operating systems, and the text of messages.
     .target(
         name: "RedlockPlatform", dependencies: [.target(name: "CRedlockLinux", condition: .when(platforms: [.linux]))]),
+    // Reads the settings that the library and the command share, from the environment and the configuration file.
+    .target(name: "RedlockSettings", dependencies: ["RedlockPlatform"]),
     // What the transports of all stores share: the event loop, addresses and clocks.
     .target(name: "RedlockIO", dependencies: ["RedlockCore", "RedlockPlatform"]),
     .target(name: "RedlockRedis", dependencies: base + ["CRedlockHiredis", openSSL]),
@@ -48,7 +50,7 @@ let library: [Target] = [
     // The decisions of jobs: which run is due, and what the nodes remember of it.
     .target(name: "RedlockJobs", dependencies: ["RedlockCore", "RedlockJSON"]),
     // The public API, and the driver of the core.
-    .target(name: "Redlock", dependencies: base + ["RedlockJobs", "RedlockRedis", sql, etcd]),
+    .target(name: "Redlock", dependencies: base + ["RedlockJobs", "RedlockRedis", "RedlockSettings", sql, etcd]),
     .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockJobs", "RedlockRedis", sql]),
     // What a node does with a command, for nodes in memory and for the simulator.
     .target(name: "RedlockNodeModel", dependencies: ["RedlockCore"]),
@@ -73,13 +75,13 @@ let command: [Target] = [
     .target(name: "RedlockHost", dependencies: ["CRedlockProcess", "RedlockPlatform"]),
     // Arguments, help, completion and the console.
     .target(
-        name: "RedlockCommandSupport", dependencies: ["CRedlockProcess", "RedlockIO", "RedlockJSON", "RedlockPlatform"]),
+        name: "RedlockCommandSupport",
+        dependencies: ["CRedlockProcess", "RedlockIO", "RedlockJSON", "RedlockPlatform", "RedlockSettings"]),
     .target(
         name: "RedlockCLI",
         dependencies: base + [
             "CRedlockProcess", "Redlock", "RedlockAdmin", "RedlockCommandSupport", "RedlockHost", "RedlockJobs",
-            "RedlockJSON",
-            "RedlockRedis", sql, etcd,
+            "RedlockJSON", "RedlockRedis", "RedlockSettings", sql, etcd,
         ]),
     .executableTarget(name: "RedlockMain", dependencies: ["RedlockCLI"]),
 ]

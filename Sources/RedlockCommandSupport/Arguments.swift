@@ -1,5 +1,6 @@
 internal import RedlockIO
-package import RedlockPlatform
+internal import RedlockPlatform
+package import RedlockSettings
 
 /// An error in the command-line arguments. The message explains the correct usage.
 package struct UsageError: Error, CustomStringConvertible {

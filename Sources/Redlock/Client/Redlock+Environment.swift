@@ -1,5 +1,6 @@
-package import RedlockPlatform
+internal import RedlockPlatform
 internal import RedlockRedis
+package import RedlockSettings
 
 extension Redlock {
     /// Creates a client with the settings that the command `redlock` reads, so that both use the same locks.

@@ -2,6 +2,7 @@ import Redlock
 import RedlockCommandSupport
 import RedlockCore
 import RedlockPlatform
+import RedlockSettings
 
 /// `redlock acquire`, `redlock extend` and `redlock release`: locking for scripts whose steps are separate processes.
 /// The steps pass the lease to each other as a string, the ticket.

@@ -1,3 +1,5 @@
+internal import RedlockPlatform
+
 /// The settings that the `redlock` command and the library share. Each is read from the environment, or else from a
 /// configuration file with `NAME=value` lines.
 ///

@@ -1,3 +1,5 @@
+internal import RedlockPlatform
+
 /// An invalid setting. The message describes the valid form.
 package struct SettingError: Error, CustomStringConvertible {
     package let description: String
