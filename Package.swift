@@ -20,7 +20,7 @@ let isLinux = true
 let isLinux = false
 #endif
 
-let base: [Target.Dependency] = ["RedlockCore", "RedlockIO", "RedlockPlatform"]
+let base: [Target.Dependency] = ["RedlockCore", "RedlockIO", "RedlockPlatform", "RedlockText"]
 let openSSL = Target.Dependency.target(name: "CRedlockOpenSSL", condition: .when(traits: ["TLS"]))
 let sql = Target.Dependency.target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"]))
 let etcd = Target.Dependency.target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"]))
@@ -29,13 +29,15 @@ let etcd = Target.Dependency.target(name: "RedlockEtcd", condition: .when(traits
 let library: [Target] = [
     // The decisions. It imports nothing.
     .target(name: "RedlockCore"),
-    // The C library, all that differs between operating systems, and the text of messages.
+    // Encodes, escapes and formats text. It does no I/O.
+    .target(name: "RedlockText"),
+    // The C library, and all that differs between operating systems.
     .target(
         name: "RedlockPlatform", dependencies: [.target(name: "CRedlockLinux", condition: .when(platforms: [.linux]))]),
     // Reads the settings that the library and the command share, from the environment and the configuration file.
-    .target(name: "RedlockSettings", dependencies: ["RedlockPlatform"]),
+    .target(name: "RedlockSettings", dependencies: ["RedlockPlatform", "RedlockText"]),
     // What the transports of all stores share: the event loop, addresses and clocks.
-    .target(name: "RedlockIO", dependencies: ["RedlockCore", "RedlockPlatform"]),
+    .target(name: "RedlockIO", dependencies: ["RedlockCore", "RedlockPlatform", "RedlockText"]),
     .target(name: "RedlockRedis", dependencies: base + ["CRedlockHiredis", openSSL]),
     .target(
         name: "RedlockSQL",
@@ -46,7 +48,7 @@ let library: [Target] = [
     .target(
         name: "RedlockEtcd",
         dependencies: base + ["RedlockJSON", .target(name: "CRedlockCurl", condition: .when(traits: ["Etcd"]))]),
-    .target(name: "RedlockJSON", dependencies: ["RedlockPlatform"]),
+    .target(name: "RedlockJSON", dependencies: ["RedlockText"]),
     // The decisions of jobs: which run is due, and what the nodes remember of it.
     .target(name: "RedlockJobs", dependencies: ["RedlockCore", "RedlockJSON"]),
     // The public API, and the driver of the core.
@@ -72,11 +74,13 @@ let command: [Target] = [
     // What happens between fork and exec.
     .target(name: "CRedlockProcess"),
     // Child processes.
-    .target(name: "RedlockHost", dependencies: ["CRedlockProcess", "RedlockPlatform"]),
+    .target(name: "RedlockHost", dependencies: ["CRedlockProcess", "RedlockPlatform", "RedlockText"]),
     // Arguments, help, completion and the console.
     .target(
         name: "RedlockCommandSupport",
-        dependencies: ["CRedlockProcess", "RedlockIO", "RedlockJSON", "RedlockPlatform", "RedlockSettings"]),
+        dependencies: [
+            "CRedlockProcess", "RedlockIO", "RedlockJSON", "RedlockPlatform", "RedlockSettings", "RedlockText",
+        ]),
     .target(
         name: "RedlockCLI",
         dependencies: base + [
@@ -101,6 +105,7 @@ let simulation: [Target] = [
         name: "RedlockSimulation",
         dependencies: [
             "RedlockCommandSupport", "RedlockCore", "RedlockJobs", "RedlockJSON", "RedlockNodeModel", "RedlockPlatform",
+            "RedlockText",
         ],
         path: "Simulation/Library", resources: embeddedScenarios.map { .embedInCode("../Scenarios/\($0).sim") }),
     // Real servers of every store on this machine, and a proxy that disturbs connections to them.

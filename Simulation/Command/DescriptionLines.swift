@@ -1,6 +1,6 @@
 import RedlockCommandSupport
-import RedlockPlatform
 import RedlockSimulation
+import RedlockText
 
 /// The lines of a run description: first the lines of the file given on the command line, then the command-line
 /// options.

@@ -1,6 +1,7 @@
 import FoundationEssentials
 import RedlockCommandSupport
 import RedlockPlatform
+import RedlockText
 
 extension Arguments {
     /// Checks that all output paths are writable, so that a wrong path is reported before hours of work and not after.

@@ -1,7 +1,7 @@
 import RedlockCommandSupport
 internal import RedlockJSON
-internal import RedlockPlatform
 import RedlockSimulation
+internal import RedlockText
 
 /// `sweep` and `determinism`: run one description with many seeds, to find bugs.
 enum SweepCommand {

@@ -1,7 +1,7 @@
 public import Redlock
 internal import RedlockCore
 internal import RedlockJobs
-internal import RedlockPlatform
+internal import RedlockText
 
 /// The state of a job's runs, read from the job record; see `Redlock.jobStatus(of:)`.
 public struct JobStatus: Hashable, Sendable {

@@ -1,6 +1,6 @@
 public import Redlock
 internal import RedlockCore
-internal import RedlockPlatform
+internal import RedlockText
 
 /// The holders of a lock and their remaining time, as reported by the nodes; see `Redlock.status(of:)`.
 ///

@@ -1,6 +1,7 @@
 public import Redlock
 internal import RedlockCore
 internal import RedlockPlatform
+internal import RedlockText
 
 extension Redlock {
     /// The maximum number of resources in one call of ``statuses(of:endingAtQuorum:)``.

@@ -1,6 +1,7 @@
 internal import RedlockIO
 internal import RedlockPlatform
 package import RedlockSettings
+internal import RedlockText
 
 /// An error in the command-line arguments. The message explains the correct usage.
 package struct UsageError: Error, CustomStringConvertible {

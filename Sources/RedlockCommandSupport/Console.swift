@@ -1,4 +1,5 @@
 package import RedlockPlatform
+internal import RedlockText
 
 /// Writes to standard output and standard error.
 ///

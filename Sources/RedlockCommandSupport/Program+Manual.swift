@@ -1,4 +1,4 @@
-internal import RedlockPlatform
+internal import RedlockText
 
 extension Program {
     /// The `manual` subcommand, which prints the source of man pages. Omitted from the help, because it is needed only

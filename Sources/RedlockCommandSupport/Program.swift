@@ -1,5 +1,5 @@
 internal import RedlockJSON
-internal import RedlockPlatform
+internal import RedlockText
 
 /// A command-line program with subcommands. Dispatches to the requested subcommand, and provides help, version, shell
 /// completion and usage errors.

@@ -1,6 +1,7 @@
 #if Etcd
 internal import RedlockIO
 internal import RedlockPlatform
+internal import RedlockText
 
 /// The contents of the files that ``TLSSettings`` names. The files are loaded in advance, because libcurl would block
 /// the event loop to read them.

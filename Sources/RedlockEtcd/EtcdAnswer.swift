@@ -1,6 +1,6 @@
 internal import RedlockCore
 internal import RedlockJSON
-internal import RedlockPlatform
+internal import RedlockText
 
 /// The reason why a request to etcd failed.
 struct EtcdFailure: Error, Hashable, Sendable {

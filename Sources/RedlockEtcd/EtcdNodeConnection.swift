@@ -3,6 +3,7 @@ internal import RedlockJSON
 internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
+internal import RedlockText
 
 /// The connection for commands to one etcd cluster. Sends the HTTP requests that its ``EtcdQueue`` produces.
 ///

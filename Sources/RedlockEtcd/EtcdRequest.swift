@@ -1,5 +1,5 @@
 internal import RedlockJSON
-internal import RedlockPlatform
+internal import RedlockText
 
 /// Builds transactions and other requests in the format of etcd's JSON gateway.
 enum EtcdRequest {

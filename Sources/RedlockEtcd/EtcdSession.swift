@@ -1,6 +1,7 @@
 #if Etcd
 internal import RedlockJSON
 internal import RedlockPlatform
+internal import RedlockText
 internal import RedlockCore
 internal import RedlockIO
 

@@ -2,6 +2,7 @@
 internal import CRedlockCurl
 internal import RedlockIO
 internal import RedlockPlatform
+internal import RedlockText
 internal import RedlockCore
 
 /// Sends POST requests with libcurl, on the event loop. Connections are reused. Redirects are not followed, and no

@@ -1,5 +1,6 @@
 package import CRedlockProcess
 internal import RedlockPlatform
+internal import RedlockText
 
 /// A child process, identified by its process ID.
 ///

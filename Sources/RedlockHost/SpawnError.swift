@@ -1,4 +1,5 @@
 internal import RedlockPlatform
+internal import RedlockText
 
 extension ChildProcess {
     /// The reason why a program could not be started.

@@ -1,5 +1,6 @@
 internal import RedlockCore
 internal import RedlockPlatform
+internal import RedlockText
 
 /// The names that identify a client to an operator who inspects the nodes. The lock algorithm does not use them.
 package struct ClientIdentity: Hashable, Sendable {

@@ -1,5 +1,6 @@
 package import RedlockCore
 internal import RedlockPlatform
+internal import RedlockText
 
 /// Wraps a transport whose credentials change over time. Credentials are fetched on each reconnect, and periodically
 /// while a connection stays open.

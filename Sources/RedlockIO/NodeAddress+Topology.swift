@@ -1,4 +1,4 @@
-internal import RedlockPlatform
+internal import RedlockText
 
 // Addresses of the individual Redis servers in a Sentinel or cluster deployment.
 

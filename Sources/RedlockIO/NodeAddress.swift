@@ -1,4 +1,5 @@
 internal import RedlockPlatform
+internal import RedlockText
 
 /// The location, credentials and connection options of a node. The URL parser is in the folder `URL`.
 package struct NodeAddress: Hashable, Sendable {

@@ -1,5 +1,5 @@
 package import RedlockCore
-internal import RedlockPlatform
+internal import RedlockText
 
 /// A kind of server that can be a node.
 package enum Store: Hashable, Sendable, CaseIterable {

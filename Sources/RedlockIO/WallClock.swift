@@ -1,4 +1,5 @@
 internal import RedlockPlatform
+internal import RedlockText
 
 /// The machine's wall clock, used for schedules, for reports, and to propose fencing tokens.
 package enum WallClock {

@@ -1,4 +1,4 @@
-internal import RedlockPlatform
+internal import RedlockText
 
 /// A JSON value whose objects preserve the order of their keys.
 ///

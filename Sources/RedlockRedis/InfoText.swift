@@ -1,4 +1,4 @@
-internal import RedlockPlatform
+internal import RedlockText
 
 /// A parsed reply to `INFO`, which consists of `name:value` lines and section headings.
 package struct InfoText {

@@ -1,6 +1,7 @@
 internal import RedlockCore
 package import RedlockIO
 internal import RedlockPlatform
+internal import RedlockText
 
 /// One connection to a Redis server, which performs the handshake, and then sends commands and reads their answers.
 /// Each reconnect creates a new object.

@@ -1,6 +1,7 @@
 internal import CRedlockHiredis
 internal import RedlockCore
 internal import RedlockPlatform
+internal import RedlockText
 
 /// A source of replies, which delivers them in the order in which the commands were sent.
 protocol ReplySource {

@@ -1,5 +1,5 @@
 internal import RedlockCore
-internal import RedlockPlatform
+internal import RedlockText
 
 extension Handshake {
     /// Parses the result of ``SQLStatement/serverInfo``. The columns are:

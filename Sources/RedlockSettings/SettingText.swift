@@ -1,4 +1,4 @@
-internal import RedlockPlatform
+internal import RedlockText
 
 /// An invalid setting. The message describes the valid form.
 package struct SettingError: Error, CustomStringConvertible {

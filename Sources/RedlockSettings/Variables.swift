@@ -1,4 +1,5 @@
 internal import RedlockPlatform
+internal import RedlockText
 
 /// The settings that the `redlock` command and the library share. Each is read from the environment, or else from a
 /// configuration file with `NAME=value` lines.

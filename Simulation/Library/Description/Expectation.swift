@@ -1,5 +1,6 @@
 import RedlockCommandSupport
 import RedlockPlatform
+import RedlockText
 
 /// An `expect` line of a run description: a condition that the run's outcome must satisfy.
 package struct Expectation: Sendable {

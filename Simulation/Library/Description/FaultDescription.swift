@@ -1,5 +1,6 @@
 import RedlockCommandSupport
 import RedlockPlatform
+import RedlockText
 
 /// A fault as the user writes it: `TIME VERB node|zone|client WHICH [PARAMETER VALUE]...`. ``FaultSyntax`` lists the
 /// verbs.

@@ -1,5 +1,5 @@
 package import RedlockCommandSupport
-internal import RedlockPlatform
+internal import RedlockText
 
 /// A run as the user describes it: name-value lines, from command-line options or from a file.
 ///

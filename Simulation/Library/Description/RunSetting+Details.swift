@@ -1,5 +1,6 @@
 import RedlockCommandSupport
 import RedlockPlatform
+import RedlockText
 
 // Settings for maintainers. With these settings, a file can describe any run that a random profile can generate.
 // ``SimulationOptions`` explains each setting.

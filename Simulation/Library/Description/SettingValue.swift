@@ -1,5 +1,6 @@
 import RedlockCommandSupport
 import RedlockPlatform
+import RedlockText
 
 /// The unparsed value of a setting, as the user wrote it. If the value is invalid, each parsing method throws a
 /// `UsageError` that names the setting and the accepted values.

@@ -1,5 +1,6 @@
 import RedlockCommandSupport
 import RedlockPlatform
+import RedlockText
 
 /// One scripted action of a client, as the user writes it: `TIME client N VERB [PARAMETER VALUE]...`.
 struct StepDescription: Sendable {

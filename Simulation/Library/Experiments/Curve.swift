@@ -1,5 +1,4 @@
 import RedlockCommandSupport
-import RedlockPlatform
 
 /// An experiment that injects one fault into a single node, at growing sizes.
 ///

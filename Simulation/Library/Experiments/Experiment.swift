@@ -1,5 +1,5 @@
 import RedlockCommandSupport
-import RedlockPlatform
+import RedlockText
 
 /// Simulates a run description with many seeds, for each combination of the values of up to two settings (the *axes*).
 ///

@@ -1,5 +1,5 @@
 import RedlockCommandSupport
-import RedlockPlatform
+import RedlockText
 
 /// The measurements from the runs of an experiment, formatted as a table for a terminal and as CSV.
 package struct ExperimentResult: Sendable {

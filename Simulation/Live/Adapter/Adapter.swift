@@ -3,6 +3,7 @@ internal import RedlockIO
 internal import RedlockJSON
 internal import RedlockPlatform
 internal import RedlockServers
+internal import RedlockText
 
 /// Drives another lock library through an adapter program, which implements the protocol in docs/guides/adapters.md.
 ///

@@ -1,6 +1,7 @@
 internal import RedlockPlatform
 internal import RedlockServers
 internal import RedlockSimulation
+internal import RedlockText
 
 /// Runs ``Rule``s against one lock library.
 package struct ConformanceCheck: Sendable {

@@ -1,6 +1,7 @@
 internal import RedlockPlatform
 internal import RedlockRedis
 package import RedlockSettings
+internal import RedlockText
 
 extension Redlock {
     /// Creates a client with the settings that the command `redlock` reads, so that both use the same locks.

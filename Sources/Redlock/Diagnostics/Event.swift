@@ -1,5 +1,5 @@
 internal import RedlockCore
-internal import RedlockPlatform
+internal import RedlockText
 
 extension Redlock {
     /// An event that the client reports, for logs and metrics; see ``Redlock/events(bufferingNewest:)``.

@@ -1,4 +1,4 @@
-internal import RedlockPlatform
+internal import RedlockText
 
 /// An error that explains why a lock could not be acquired or was lost, including each node's vote.
 ///

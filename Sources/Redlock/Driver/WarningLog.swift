@@ -1,5 +1,6 @@
 internal import RedlockCore
 internal import RedlockPlatform
+internal import RedlockText
 
 /// Writes warnings and errors as lines of text, for programs that do not read events.
 ///

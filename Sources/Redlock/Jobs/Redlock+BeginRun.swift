@@ -1,6 +1,7 @@
 package import RedlockCore
 package import RedlockJobs
 internal import RedlockPlatform
+internal import RedlockText
 
 // The steps that start an attempt at a job's run. Both the library's jobs and the `redlock` command use this code.
 

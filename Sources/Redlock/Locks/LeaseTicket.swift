@@ -1,5 +1,5 @@
 internal import RedlockCore
-internal import RedlockPlatform
+internal import RedlockText
 
 extension Redlock {
     /// A serialized lease that can be passed to another process; see ``Lease/detach()`` and

@@ -1,5 +1,6 @@
 internal import RedlockCore
 internal import RedlockPlatform
+internal import RedlockText
 
 // Passing a lease to another process.
 

@@ -1,6 +1,6 @@
 internal import RedlockCore
 internal import RedlockIO
-internal import RedlockPlatform
+internal import RedlockText
 
 extension Redlock {
     /// The name of a locked resource: 1 to 1,024 bytes including the prefix. All byte values are allowed. A value can

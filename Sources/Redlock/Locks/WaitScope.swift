@@ -1,6 +1,7 @@
 internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
+internal import RedlockText
 
 extension Redlock {
     /// Runs `operation`, and makes it stop waiting for locks when `signal` returns. A body that already holds its lock

@@ -1,5 +1,5 @@
 package import RedlockJobs
-internal import RedlockPlatform
+internal import RedlockText
 
 extension Redlock {
     /// One run of a schedule, from ``Schedule/dueRun(on:)``. All processes derive the same run from the same due time.

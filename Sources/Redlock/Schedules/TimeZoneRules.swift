@@ -1,5 +1,6 @@
 internal import RedlockIO
 internal import RedlockPlatform
+internal import RedlockText
 
 /// A time zone, loaded from its file in the system's time zone database (RFC 8536).
 ///

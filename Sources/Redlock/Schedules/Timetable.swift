@@ -1,5 +1,6 @@
 internal import RedlockJobs
 internal import RedlockPlatform
+internal import RedlockText
 
 /// The due times of a ``Schedule``, with its time zone loaded. Durations are in milliseconds, and points in time are in
 /// milliseconds since 1970.

@@ -2,8 +2,8 @@ import Redlock
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
-import RedlockPlatform
 import RedlockRedis
+import RedlockText
 
 /// The arguments of `redlock doctor`.
 struct DoctorArguments: Sendable {

@@ -4,7 +4,7 @@ import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
 import RedlockJSON
-import RedlockPlatform
+import RedlockText
 
 /// `redlock status`: reports who holds locks, and for how long.
 enum StatusCommand {

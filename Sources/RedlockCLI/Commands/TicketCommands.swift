@@ -3,6 +3,7 @@ import RedlockCommandSupport
 import RedlockCore
 import RedlockPlatform
 import RedlockSettings
+import RedlockText
 
 /// `redlock acquire`, `redlock extend` and `redlock release`: locking for scripts whose steps are separate processes.
 /// The steps pass the lease to each other as a string, the ticket.

@@ -2,6 +2,7 @@ import RedlockCore
 import RedlockIO
 import RedlockPlatform
 import RedlockRedis
+import RedlockText
 
 /// Creates the transport for nodes of any store.
 typealias TransportMaker = @Sendable ([NodeAddress], EventLoop) -> any Transport

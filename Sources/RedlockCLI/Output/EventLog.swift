@@ -4,6 +4,7 @@ import RedlockCommandSupport
 import RedlockJSON
 import RedlockJobs
 import RedlockPlatform
+import RedlockText
 
 /// Prints events to standard error, one per line, as text or as JSON.
 struct EventLog: Sendable {

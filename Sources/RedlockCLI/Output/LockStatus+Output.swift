@@ -4,7 +4,7 @@ import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
 import RedlockJSON
-import RedlockPlatform
+import RedlockText
 
 // Formats the status of locks as text and as JSON.
 

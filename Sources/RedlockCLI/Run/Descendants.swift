@@ -1,6 +1,7 @@
 import CRedlockProcess
 import RedlockHost
 import RedlockPlatform
+import RedlockText
 
 /// The child process of `redlock run` and all its descendants.
 ///

@@ -1,4 +1,5 @@
 import RedlockPlatform
+import RedlockText
 
 /// The locks held by outer `redlock run` processes (ancestors of this process), as listed in the environment variable
 /// REDLOCK_HELD. Waiting for one of these locks is a deadlock, because it is released only after this process exits.

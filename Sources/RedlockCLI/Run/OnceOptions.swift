@@ -2,7 +2,7 @@ import Redlock
 import RedlockCommandSupport
 import RedlockIO
 import RedlockJobs
-import RedlockPlatform
+import RedlockText
 
 /// The arguments of `redlock run` for a job that must run only once across many machines: `--once`, `--every` and
 /// `--schedule`.

@@ -2,6 +2,7 @@ import Redlock
 import RedlockCommandSupport
 import RedlockCore
 import RedlockPlatform
+import RedlockText
 
 /// The arguments of `redlock run`.
 struct RunOptions: Sendable {

@@ -1,4 +1,5 @@
 internal import RedlockPlatform
+internal import RedlockText
 
 // All stores share one form of URL: `scheme://[user:password@]hosts[/path][?options]`.
 

@@ -1,4 +1,5 @@
 internal import RedlockPlatform
+internal import RedlockText
 
 // Only this file decides whether a node uses TLS:
 //

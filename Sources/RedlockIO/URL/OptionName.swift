@@ -1,4 +1,5 @@
 internal import RedlockPlatform
+internal import RedlockText
 
 /// The name of an option in a URL. Names are compared by their letters only, ignoring case, because clients spell the
 /// same option as `sslmode`, `ssl-mode` or `sslMode`.

@@ -1,6 +1,7 @@
 #if TLS
 internal import CRedlockOpenSSL
 internal import RedlockPlatform
+internal import RedlockText
 
 enum TLSCertificate {
     /// Maximum number of certificate names to list in a message.

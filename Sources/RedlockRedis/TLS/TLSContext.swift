@@ -2,6 +2,7 @@
 internal import CRedlockOpenSSL
 internal import RedlockIO
 internal import RedlockPlatform
+internal import RedlockText
 
 /// An OpenSSL context with the trusted CA certificates and the client certificate. A context is immutable, so threads
 /// can share it.

@@ -42,6 +42,7 @@ extension BlockingConnection {
 #if TLS
 internal import CRedlockOpenSSL
 internal import RedlockPlatform
+internal import RedlockText
 
 extension TLSSession {
     var peer: TLSPeer {

@@ -2,6 +2,7 @@
 internal import CRedlockOpenSSL
 internal import RedlockIO
 internal import RedlockPlatform
+internal import RedlockText
 
 /// One TLS connection, implemented with OpenSSL. OpenSSL uses memory buffers instead of the socket, because its own
 /// socket writes can raise SIGPIPE.

@@ -1,6 +1,7 @@
 internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
+internal import RedlockText
 
 /// Asks the Sentinels for the address of the primary.
 ///

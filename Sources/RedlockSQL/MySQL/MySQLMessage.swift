@@ -1,5 +1,6 @@
 #if MySQL
 internal import RedlockPlatform
+internal import RedlockText
 internal import RedlockCore
 
 /// An error from the server or the client library, with its mapping to Redlock's kinds of failure.

@@ -2,6 +2,7 @@
 internal import CRedlockPostgreSQL
 internal import RedlockIO
 internal import RedlockPlatform
+internal import RedlockText
 internal import RedlockCore
 
 /// Owns an open libpq connection, and closes the connection in `deinit`. Only one thread at a time may use a handle.

@@ -1,6 +1,7 @@
 #if PostgreSQL
 internal import CRedlockPostgreSQL
 internal import RedlockPlatform
+internal import RedlockText
 internal import RedlockCore
 
 /// Maps errors from PostgreSQL and libpq to Redlock's kinds of failure.

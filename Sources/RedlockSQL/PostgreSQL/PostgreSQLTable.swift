@@ -2,6 +2,7 @@
 internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
+internal import RedlockText
 
 final class PostgreSQLTable: BlockingTable {
     private let handle: PostgreSQLHandle

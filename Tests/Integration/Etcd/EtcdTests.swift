@@ -5,6 +5,7 @@ import RedlockHost
 import RedlockJSON
 import RedlockServers
 import RedlockPlatform
+import RedlockText
 import Redlock
 import RedlockCore
 import RedlockServers

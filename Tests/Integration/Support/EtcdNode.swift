@@ -2,6 +2,7 @@
 import RedlockJSON
 import RedlockServers
 import RedlockPlatform
+import RedlockText
 import RedlockCore
 import RedlockTestSupport
 

@@ -1,7 +1,7 @@
 import RedlockCore
 import RedlockJSON
-import RedlockPlatform
 import RedlockTestSupport
+import RedlockText
 import Testing
 
 @testable import RedlockEtcd

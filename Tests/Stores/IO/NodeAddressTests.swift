@@ -1,5 +1,5 @@
-import RedlockPlatform
 import RedlockTestSupport
+import RedlockText
 import Testing
 
 @testable import RedlockIO

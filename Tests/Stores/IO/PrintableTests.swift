@@ -1,5 +1,5 @@
-import RedlockPlatform
 import RedlockTestSupport
+import RedlockText
 import Testing
 
 @Suite("Printable text", .throttled(.computation))

@@ -1,5 +1,5 @@
 import RedlockCommandSupport
-import RedlockPlatform
+import RedlockText
 
 /// The arguments of `redlock-bench`.
 struct BenchArguments: Sendable {

@@ -2,6 +2,7 @@ import CRedlockHiredis
 import RedlockIO
 import RedlockPlatform
 import RedlockRedis
+import RedlockText
 
 /// A node as the baseline uses it, signed in.
 ///

@@ -1,8 +1,8 @@
 import RedlockCommandSupport
 import RedlockIO
 import RedlockJSON
-import RedlockPlatform
 import RedlockRedis
+import RedlockText
 
 @testable import Redlock
 @testable import RedlockAdmin
