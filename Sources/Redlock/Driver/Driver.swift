@@ -10,56 +10,6 @@ internal import RedlockPlatform
 /// loop's thread. This is why the class is safely `Sendable`. After the loop has stopped, the posting threads handle
 /// the messages themselves, one thread at a time.
 final class Driver: @unchecked Sendable {
-    /// A request from another thread.
-    enum Message: Sendable {
-        case acquire(LockRequest, Resource, AcquireRequest)
-        case cancel(LockRequest)
-        indirect case adopt(LockRequest, Resource, AcquireRequest, Adoption)
-        case detach(SessionID, ReplyPromise<Bool>)
-        case extend(SessionID, Resource, Nanoseconds, ReplyPromise<Result<Instant, RedlockError>>)
-        case release(SessionID)
-        /// The lease was deallocated without being released.
-        case drop(SessionID)
-        case adminRequest(AdminRequest, ReplyPromise<[AdminRequest.Answers]>)
-        case health(trial: [AdminRequest.Answers]?, ReplyPromise<Health>)
-        case sleep(Sleep)
-        case cancelSleep(Sleep)
-        /// The first observer was added, or the last one removed.
-        case observersChanged
-        case beginWork(SessionID)
-        /// Resumes the caller after all earlier messages are handled.
-        case afterEarlier(Suspension)
-        case shutdown(Suspension?)
-
-        var isAcquire: Bool { if case .acquire = self { true } else { false } }
-        var isRelease: Bool { if case .release = self { true } else { false } }
-
-        /// Whether the message can be discarded after the shutdown. Such messages come from a `deinit`, a cancellation
-        /// handler or a timer.
-        var isNotice: Bool {
-            switch self {
-            case .drop, .cancel, .cancelSleep, .observersChanged, .shutdown(nil): true
-            default: false
-            }
-        }
-
-        var needsNodes: Bool {
-            switch self {
-            case .acquire, .adopt, .adminRequest, .health: true
-            default: false
-            }
-        }
-
-        /// Whether handling the message accesses the engine directly. If so, the engine must first handle the inputs of
-        /// all earlier messages.
-        var needsEngineUpToDate: Bool {
-            switch self {
-            case .health, .observersChanged, .afterEarlier: true
-            default: false
-            }
-        }
-    }
-
     private struct Extension {
         let resource: Resource
         let caller: ReplyPromise<Result<Instant, RedlockError>>
@@ -271,10 +221,9 @@ extension Driver {
             callers.insert(request, of: resource, as: session)
             return session
         case .cancelled:
-            failure = error(Refusal(reason: .cancelled, attempts: 0, votes: []), about: resource)
+            failure = Refusal(reason: .cancelled, attempts: 0, votes: []).error(of: resource, votes: [])
         case .tooMany:
-            let message = "\(Limits.sessions) locks are already held or pending (the per-client limit)"
-            failure = RedlockError(.unavailable, message, resource: resource)
+            failure = RedlockError(tooManySessionsFor: resource)
         }
         request.finish(.failure(failure))?.resume()
         return nil
@@ -423,10 +372,9 @@ extension Driver {
             let request = callers.replaceRequest(of: session, by: state)
             if let caller = request?.finish(.success(state)) { answered.append(caller) }
         case .refused(let session, let refusal):
-            guard let recipient = callers.remove(session) else { return }
-            if let caller = recipient.request?.finish(.failure(error(refusal, about: recipient.resource))) {
-                answered.append(caller)
-            }
+            guard let recipient = callers.remove(session), let request = recipient.request else { return }
+            let error = refusal.error(of: recipient.resource, votes: votes(of: refusal))
+            if let caller = request.finish(.failure(error)) { answered.append(caller) }
         case .extended(let session, let validUntil, let callers):
             self.callers.lease(of: session)?.recordRenewal(until: validUntil)
             for caller in callers {
@@ -435,9 +383,7 @@ extension Driver {
         case .notExtended(_, let refusal, let callers):
             for caller in callers {
                 guard let call = extensions.removeValue(forKey: caller) else { continue }
-                let error = RedlockError(
-                    refusal.reason.code, refusal.message, resource: call.resource,
-                    votes: votes(refusal.votes, after: refusal.pause))
+                let error = refusal.error(of: call.resource, votes: votes(refusal.votes, after: refusal.pause))
                 call.caller.answer(.failure(error))
             }
         case .validityReduced(let session, let validUntil):
@@ -468,30 +414,6 @@ extension Driver {
         if let lease = callers.remove(session)?.lease { answered += lease.recordRelease() }
     }
 
-    private func error(_ refusal: Refusal, about resource: Resource) -> RedlockError {
-        RedlockError(
-            refusal.reason.code, namingLock: refusal.message(on: resource), resource: resource,
-            votes: votes(of: refusal))
-    }
-
-    func votes(of refusal: Refusal) -> [NodeVote] {
-        guard refusal.ahead != nil else { return votes(refusal.votes, after: refusal.pause) }
-        return zip(refusal.votes, nodes.indices).map { nodeVote($0, of: $1, detail: refusal.detail(of: $0)) }
-    }
-
-    /// Converts the engine's votes to public votes, one for each node.
-    ///
-    /// - Parameter pause: How long this process was paused; nil if no pause affected the votes.
-    func votes(_ votes: [Vote], after pause: Nanoseconds? = nil) -> [NodeVote] {
-        zip(votes, nodes.indices).map { vote, node in
-            nodeVote(vote, of: node, detail: pause != nil && vote == .pending ? "no answer since the pause" : nil)
-        }
-    }
-
-    /// Converts one vote of the engine to a public vote. `detail` is used if the vote has no detail text of its own.
-    func nodeVote(_ vote: Vote, of node: Int, detail: String? = nil) -> NodeVote {
-        NodeVote(vote, node: nodes[node], detail: detail) { nodes[$0] }
-    }
 }
 
 // MARK: - Shutdown

@@ -1,9 +1,13 @@
 internal import RedlockCore
 
-// The message texts for refused requests and lost leases. Tests/Command/messages.txt shows the common messages as
-// users see them.
+// The errors and message texts for refused requests and lost leases. Tests/Command/messages.txt shows the common
+// messages as users see them.
 
 extension Refusal {
+    func error(of resource: Resource, votes: [NodeVote]) -> RedlockError {
+        RedlockError(reason.code, namingLock: message(on: resource), resource: resource, votes: votes)
+    }
+
     /// Returns the message for a thrown error. If several resources were requested, the message names the one that
     /// blocked the request.
     func message(on resource: Resource) -> String {
@@ -83,7 +87,19 @@ extension [Vote] {
     }
 }
 
+extension RedlockError {
+    /// Creates the error for a request that exceeds the limit of sessions.
+    init(tooManySessionsFor resource: Resource) {
+        let message = "\(Limits.sessions) locks are already held or pending (the per-client limit)"
+        self.init(.unavailable, message, resource: resource)
+    }
+}
+
 extension ExtensionRefusal {
+    func error(of resource: Resource, votes: [NodeVote]) -> RedlockError {
+        RedlockError(reason.code, message, resource: resource, votes: votes)
+    }
+
     var message: String {
         (reason == .notExtended ? "\(reason.message): \(votes.summary)" : reason.message).adding(pause: pause)
     }
