@@ -10,11 +10,6 @@ internal import RedlockPlatform
 /// loop's thread. This is why the class is safely `Sendable`. After the loop has stopped, the posting threads handle
 /// the messages themselves, one thread at a time.
 final class Driver: @unchecked Sendable {
-    private struct Extension {
-        let resource: Resource
-        let caller: ReplyPromise<Result<Instant, RedlockError>>
-    }
-
     let clock: MonotonicClock
     var time: any TimeSource { loop.time }
     let loop: EventLoop
@@ -41,14 +36,10 @@ final class Driver: @unchecked Sendable {
     /// is late (`Timing.lateWrite`), the delay does not count against the nodes.
     private var unwrittenSince: Instant?
     var callers = Callers()
+    var replies = PendingReplies()
     /// The callers whose acquire or release has finished in the current batch of inputs. All are resumed together at
     /// the end of the batch.
     private var answered: [Suspension] = []
-    private var extensions: [ExtensionID: Extension] = [:]
-    private var extensionCount: UInt64 = 0
-    private var adminRequests: [AdminRequestID: ReplyPromise<[AdminRequest.Answers]>] = [:]
-    private var adminRequestCount: UInt64 = 0
-    private var detaching: [SessionID: ReplyPromise<Bool>] = [:]
     /// Counts the votes in flight, so that the shutdown can wait for all of them. Quorum decisions do not wait for this
     /// group.
     ///
@@ -153,18 +144,15 @@ extension Driver {
         case .adopt(let request, let resource, let details, let adoption):
             return begin(request, of: resource).map { .adopt($0, details, adoption) }
         case .detach(let session, let caller):
-            guard detaching[session] == nil else {
+            guard replies.addDetach(caller, of: session) else {
                 caller.answer(false)
                 return nil
             }
-            detaching[session] = caller
             return .detach(session)
         case .cancel(let request):
             return request.session.map { .cancel($0) }
         case .extend(let session, let resource, let ttl, let caller):
-            extensionCount += 1
-            let id = ExtensionID(number: extensionCount)
-            extensions[id] = Extension(resource: resource, caller: caller)
+            let id = replies.addExtension(PendingReplies.Extension(resource: resource, caller: caller))
             return .extend(session, id, ttl: ttl)
         case .release(let session):
             return .release(session)
@@ -174,10 +162,7 @@ extension Driver {
                 reason: "the lease was deallocated without a release, so the lock stays held until it expires")
             return .drop(session)
         case .adminRequest(let adminRequest, let caller):
-            adminRequestCount += 1
-            let id = AdminRequestID(number: adminRequestCount)
-            adminRequests[id] = caller
-            return .adminRequest(id, adminRequest)
+            return .adminRequest(replies.addAdminRequest(caller), adminRequest)
         case .health(let trial, let caller):
             caller.answer(health(trial: trial))
             return nil
@@ -378,11 +363,11 @@ extension Driver {
         case .extended(let session, let validUntil, let callers):
             self.callers.lease(of: session)?.recordRenewal(until: validUntil)
             for caller in callers {
-                extensions.removeValue(forKey: caller)?.caller.answer(.success(validUntil))
+                replies.removeExtension(caller)?.caller.answer(.success(validUntil))
             }
         case .notExtended(_, let refusal, let callers):
             for caller in callers {
-                guard let call = extensions.removeValue(forKey: caller) else { continue }
+                guard let call = replies.removeExtension(caller) else { continue }
                 let error = refusal.error(of: call.resource, votes: votes(refusal.votes, after: refusal.pause))
                 call.caller.answer(.failure(error))
             }
@@ -404,9 +389,9 @@ extension Driver {
             forgetLease(of: session)
         case .detached(let session, let isForgotten):
             if isForgotten { forgetLease(of: session) }
-            detaching.removeValue(forKey: session)?.answer(isForgotten)
+            replies.removeDetach(of: session)?.answer(isForgotten)
         case .adminAnswered(let id, let answers):
-            adminRequests.removeValue(forKey: id)?.answer(answers)
+            replies.removeAdminRequest(id)?.answer(answers)
         }
     }
 
