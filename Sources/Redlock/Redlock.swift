@@ -230,11 +230,8 @@ extension Redlock {
             if let loss = await lease.lossOrLapse() { throw loss }
             return try await body(lease)
         }
-        let deadline = self.deadline(after: wait)
-        while true {
-            let lease = try await acquire(resource, kind, ttl: ttl, until: deadline, renewal: .scoped)
-            if let value = try await run(body, under: lease, kind: kind, isolation: isolation) { return value }
-            try await giveUp(lease, until: deadline)
+        return try await acquireAndUse(resource, kind, ttl: ttl, waitingUpTo: wait, renewal: .scoped) { lease in
+            try await run(body, under: lease, kind: kind, isolation: isolation)
         }
     }
 
@@ -280,14 +277,11 @@ extension Redlock {
         waitingUpTo wait: Duration, autoRenew: Bool = true
     ) async throws -> Held {
         let resource = resource.lockResource
-        let deadline = self.deadline(after: wait)
-        while true {
-            let lease = try await acquire(resource, kind, ttl: ttl, until: deadline, renewal: autoRenew ? .on : .off)
-            if await lease.isValidAfterCheck() {
-                lease.beginWork(kind)
-                return lease
-            }
-            try await giveUp(lease, until: deadline)
+        let renewal: AutoRenewal = autoRenew ? .on : .off
+        return try await acquireAndUse(resource, kind, ttl: ttl, waitingUpTo: wait, renewal: renewal) { lease in
+            guard await lease.isValidAfterCheck() else { return nil }
+            lease.beginWork(kind)
+            return lease
         }
     }
 
@@ -308,9 +302,26 @@ extension Redlock {
         }
     }
 
-    /// Acquires the lock. The returned lease may already have expired by the time this task resumes.
+    /// Acquires the lock, and returns what `use` makes of the lease.
     ///
-    /// A caller that needs a valid lease must check the lease, and call ``giveUp(_:until:)`` if it is invalid.
+    /// A lease can expire before its work starts, for example while this process is paused. So `use` must check the
+    /// lease, and return nil if it is invalid. The function then releases that lease, and acquires the lock again
+    /// within the original `wait`. If `use` returns a value or throws, `use` is responsible for the release.
+    ///
+    /// - Throws: The errors of `use`, and those of ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``.
+    package func acquireAndUse<Held, Value>(
+        _ resource: Resource, _ kind: LockKind<Held>, ttl: Duration?, waitingUpTo wait: Duration,
+        renewal: AutoRenewal, _ use: (Held) async throws -> Value?
+    ) async throws -> Value {
+        let deadline = self.deadline(after: wait)
+        while true {
+            let lease = try await acquire(resource, kind, ttl: ttl, until: deadline, renewal: renewal)
+            if let value = try await use(lease) { return value }
+            try await giveUp(lease, until: deadline)
+        }
+    }
+
+    /// Acquires the lock. The returned lease may already have expired by the time this task resumes.
     package func acquire<Held>(
         _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration?, until deadline: Instant,
         renewal: AutoRenewal
@@ -346,7 +357,7 @@ extension Redlock {
     ///
     /// - Throws: ``RedlockError`` with the code `expired` if the deadline has passed, or `shutDown` if the client is
     ///   shutting down.
-    package func giveUp(_ lease: Lease, until deadline: Instant) async throws(RedlockError) {
+    private func giveUp(_ lease: Lease, until deadline: Instant) async throws(RedlockError) {
         let loss = await lease.lossOrLapse()
         await lease.release()
         if let loss, loss.code == .shutDown { throw loss }

@@ -48,11 +48,10 @@ extension Redlock {
         -> RunStart<Held>
     {
         let limit = request.rules.lockWait(upTo: Nanoseconds(wait), at: driver.clock.wallMilliseconds)
-        let deadline = deadline(after: Duration(limit))
         let wanted = request
-        while true {
-            let lease = try await acquire(
-                request.resource, LockKind<Held>.job, ttl: request.ttl, until: deadline, renewal: .scoped)
+        return try await acquireAndUse(
+            wanted.resource, LockKind<Held>.job, ttl: wanted.ttl, waitingUpTo: Duration(limit), renewal: .scoped
+        ) { lease -> RunStart<Held>? in
             let now = driver.clock.wallMilliseconds
             request.moveOnIfSuperseded(at: now)
             var holder = JobHolder(lease, for: request, at: now)
@@ -61,18 +60,16 @@ extension Redlock {
                 await lease.release()
                 throw error
             }
+            guard let start else { return nil }
             if case .declined = start { await lease.release() }
             if case .declined(.otherTimeZone(let run)) = start {
                 throw RedlockError(otherTimeZoneOf: run, of: request.resource)
             }
-            if let start {
-                let hasGivenUp = if case .declined(.tooLate) = start { true } else { request.run != wanted.run }
-                if hasGivenUp, wanted.isResponsible, await success(of: wanted) == nil {
-                    holder.reportGivingUp(wanted.rules.run)
-                }
-                return start
+            let hasGivenUp = if case .declined(.tooLate) = start { true } else { request.run != wanted.run }
+            if hasGivenUp, wanted.isResponsible, await success(of: wanted) == nil {
+                holder.reportGivingUp(wanted.rules.run)
             }
-            try await giveUp(lease, until: deadline)
+            return start
         }
     }
 

@@ -82,15 +82,14 @@ struct RunCommand {
     /// Acquires the lock, runs the child process, and releases the lock. If the lease expires before the child starts,
     /// acquires the lock again within the original deadline.
     private func runUnderLock() async throws -> Outcome {
-        let deadline = redlock.deadline(after: options.wait)
-        while true {
-            let lease = try await redlock.acquire(
-                options.resource, options.kind, ttl: options.ttl, until: deadline, renewal: .scoped)
+        try await redlock.acquireAndUse(
+            options.resource, options.kind, ttl: options.ttl, waitingUpTo: options.wait, renewal: .scoped
+        ) { lease -> Outcome? in
             do {
                 let end = try await execute(under: lease)
                 return .ran(end, await release(lease, after: end.verdict))
             } catch RedlockError.expired {
-                try await redlock.giveUp(lease, until: deadline)
+                return nil
             } catch {
                 await lease.release()
                 throw error
