@@ -13,6 +13,9 @@ package final class ServerProcess: Sendable {
     }
 
     /// Words before a command that make it run as another user if this process is root's, which the servers refuse.
+    ///
+    /// The command starts in `/`, because that user may have no access to the working directory, as in /root. `psql`
+    /// would then add a warning to its output.
     package static let launcher = launcher(group: "nogroup")
     /// How long a server may take to answer.
     private static let startLimit = Duration.seconds(90)
@@ -24,7 +27,8 @@ package final class ServerProcess: Sendable {
     private let wrapper = Locked<[String]>([])
 
     private static func launcher(group: String) -> [String] {
-        getuid() == 0 ? ["setpriv", "--reuid=nobody", "--regid=\(group)", "--clear-groups"] : []
+        let user = getuid() == 0 ? ["setpriv", "--reuid=nobody", "--regid=\(group)", "--clear-groups"] : []
+        return ["env", "--chdir=/"] + user
     }
 
     package init() throws {

@@ -344,6 +344,11 @@ struct SQLNodeTests {
         #expect(server.lifetime(of: "resource") > .seconds(3_000))
     }
 
+    @Test("The programs of a test server start outside the clone, to which their user may have no access")
+    func workingDirectory() throws {
+        #expect(try ServerProcess.run(["pwd"]) == "/\n")
+    }
+
     @Test("A killed test server leaves no shared memory segment")
     func sharedMemory() async throws {
         let server = try await PostgreSQLServer.start()
