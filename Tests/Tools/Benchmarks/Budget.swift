@@ -23,9 +23,10 @@ enum Budget {
             return 0
         })
 
-    /// Each limit of allocations is less than one above what the library needs, so a single new one fails.
+    /// Each limit of allocations is less than one above what the library needs, so a single new one fails. The bytes of
+    /// a lease differ by up to 30 between runs, so their limits are about 40 above the median.
     private static let limits: [(nodes: Int, plain: Double, withLock: Double, leaseBytes: Double)] = [
-        (1, 26.5, 40.5, 1_160), (5, 62.5, 76.5, 1_180),
+        (1, 26.5, 40.5, 1_195), (5, 62.5, 76.5, 1_215),
     ]
 
     private static let cycles = 200
