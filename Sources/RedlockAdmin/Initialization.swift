@@ -63,7 +63,7 @@ package struct Initialization: Sendable {
                 address.hasTable ? $0.serverInfo.marker != nil : $0.serverInfo.ownMarker?.cause == .declaredEmpty
             }
         }
-        if problems.isEmpty, arePrepared { return notes.append("nodes are already initialized") }
+        if problems.isEmpty, arePrepared { return notes.append("nodes are already initialized for this key prefix") }
         problems += used.map { "\($0.address): node has been used, or has evicted keys; any quarantine ends by itself" }
         problems.append("no node was declared empty")
     }

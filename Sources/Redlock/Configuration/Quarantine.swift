@@ -30,7 +30,8 @@ extension Quarantine {
         switch reason {
         case .dataLoss(.firstUse), .dataLoss(.declaredEmpty):
             "the server or the key prefix is new, or has lost all its data. If no client has ever used it, run "
-                + "`redlock init` to skip this wait. For development, set `quarantine: .off` or `--quarantine off`"
+                + "`redlock init` with the same key prefix to skip this wait. For development, set `quarantine: .off` or "
+                + "`--quarantine off`"
         case .dataLoss(.lostData): "the server may have lost locks in a restart, a failover or a flush"
         case .dataLoss(.restored): "the server was marked as restored from a backup"
         case .eviction:

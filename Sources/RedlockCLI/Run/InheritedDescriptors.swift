@@ -39,7 +39,7 @@ struct InheritedDescriptors: Sendable {
         case STDOUT_FILENO:
             "a retry would append to the output of the failed attempt. Move the redirection into COMMAND; if the output is a log, add 2>&1"
         case let number?:
-            "a retry would reuse the inherited descriptor \(number). Move the redirection into COMMAND; if COMMAND does not use it, add \(number)<&-"
+            "a retry would reuse the inherited descriptor \(number). Move the redirection into COMMAND; if COMMAND does not use it, close it (in bash: \(number)<&-)"
         }
     }
 
