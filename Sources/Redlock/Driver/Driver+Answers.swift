@@ -52,5 +52,4 @@ extension Driver {
     private func forgetLease(of session: SessionID) {
         if let lease = callers.remove(session)?.lease { answered += lease.recordRelease() }
     }
-
 }

@@ -36,8 +36,8 @@ extension Redlock {
     ///     passes true runs `body`. If that fails, a run that was done stays done.
     ///   - policy: The retry policy and time limits.
     ///   - isolation: The caller's actor. Keep the default.
-    ///   - body: The work, which must respond to cancellation. If it throws, the first 200 bytes of the error's
-    ///     description are stored on the nodes.
+    ///   - body: The work, which must respond to cancellation. If it throws, the nodes store the error's type, and the
+    ///     event `runFailed` has its text.
     /// - Returns: The value that `body` returned; nil if the run has already succeeded, or is skipped because its
     ///   deadline has passed.
     /// - Throws: The same errors as ``withLock(_:ttl:waitingUpTo:reentrant:isolation:_:)``; `CancellationError` if

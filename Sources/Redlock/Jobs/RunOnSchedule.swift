@@ -33,8 +33,8 @@ extension Redlock {
     ///     ``Configuration/ttl``, 30 s.
     ///   - policy: The retry policy and time limits.
     ///   - isolation: The caller's actor. Keep the default.
-    ///   - body: The work, which must respond to cancellation. If it throws, the first 200 bytes of the error's
-    ///     description are stored on the nodes.
+    ///   - body: The work, which must respond to cancellation. If it throws, the nodes store the error's type, and the
+    ///     event `runFailed` has its text.
     /// - Throws: `CancellationError`; or ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or
     ///   `invalidArgument`.
     public func runOnSchedule(

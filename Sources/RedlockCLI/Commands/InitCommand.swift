@@ -12,11 +12,11 @@ enum InitCommand {
         "init", summary: "initializes new nodes so that they grant locks immediately",
         options: NodeOptions.options + [.init("dry-run", help: "change nothing; print the SQL for a new table")],
         notes: """
-            Marks the nodes as new, so that they skip the quarantine, and waiting clients
-            go on. Refuses if any node has been used or has evicted keys, or a client has
-            noticed a loss of data. Never run this after data loss. On SQL servers, also
-            creates the table, migrates an older one with all its rows, or safely repairs
-            one that was emptied.
+            Marks the nodes as new for one key prefix, so that they skip the quarantine,
+            and waiting clients go on. Refuses if any node has been used or has evicted
+            keys, or a client has noticed a loss of data. Never run this after data loss.
+            On SQL servers, also creates the table, migrates an older one with all its
+            rows, or safely repairs one that was emptied.
             exit: 0 done, 69 a node is in use or was not initialized, 64 wrong arguments
             example: redlock init --node redis://a --node redis://b --node redis://c
             """,
