@@ -63,7 +63,9 @@ struct SecretTests {
         #expect(!lines.joined().contains("hunter2"))
     }
 
-    @Test("redlock and its watchdog write no core file, and COMMAND keeps its limit")
+    @Test(
+        "redlock and its watchdog write no core file, and COMMAND keeps its limit",
+        .disabled(if: Sanitizer.isActive, "a sanitizer lowers the limit before the program starts"))
     func coreFile() async throws {
         let cluster = try await startCluster(nodes: 1)
         let lines = try await cluster.expect(
