@@ -30,12 +30,13 @@ extension Feature {
         Feature(name: workload.rawValue, size: size, script: load(workload), floor: (floor.rawValue, load(floor)))
     }
 
+    /// Two commands for each lock, rounded up to whole pipelines. If redis-benchmark gets more replies than `-n`, and
+    /// its progress timer fires just then, it fails with "All clients disconnected".
+    private static let pipelinedWrites: String =
+        "redis-benchmark -p $PORT -q -c 1 -P 64 -n $(((2 * N + 63) / 64 * 64)) SET key value"
+
     private static let locks =
-        [
-            Feature(
-                name: "exclusive", size: 5_000, script: load(.exclusive),
-                floor: ("redis-benchmark", "redis-benchmark -p $PORT -q -c 1 -P 64 -n $((2 * N)) SET key value"))
-        ]
+        [Feature(name: "exclusive", size: 5_000, script: load(.exclusive), floor: ("redis-benchmark", pipelinedWrites))]
         + [.fenced, .readers, .permits, .severalNames, .minimumHold, .events].map {
             library($0, size: 5_000, beside: .exclusive)
         }
