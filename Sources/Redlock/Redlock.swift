@@ -57,6 +57,7 @@ public final class Redlock: Sendable {
     ///   - nodes: 1 to 15 URLs, each for a different server. A list may mix stores.
     ///     - Redis: `redis://[[user]:password@]host[:port][/database]`, or the same with `valkey://`.
     ///     - Redis over TLS (package trait `TLS`): `rediss://` or `valkeys://`. See ``Configuration/tls``.
+    ///     - A Redis that keeps every write: add `?durable=true`; see ``Configuration/quarantine``.
     ///     - Unix socket: `unix://[[user]:password@]/path[?db=database]`.
     ///     - Sentinels: `redis+sentinel://[[user]:password@]a:26379,b:26379,c:26379/NAME[/database]`.
     ///     - Redis Cluster: the URL of any member, or `redis+cluster://a,b,c`.
@@ -134,7 +135,8 @@ public final class Redlock: Sendable {
         self.addresses = { addresses }
         plainRequest = AcquireRequest(
             key: [], ttl: .zero, deadline: .distantFuture, maximumAttempts: configuration.maximumAttempts,
-            maximumHold: configuration.maximumHold.map { Nanoseconds($0) })
+            maximumHold: configuration.maximumHold.map { Nanoseconds($0) },
+            waitsOutQuarantine: configuration.waitsOutQuarantine)
         let observers = Observers(configuration.observers, log: configuration.logsWarnings ? .standardError : nil)
         let isPartitioned = configuration.partitions > 1
         var drivers: [Driver] = []
@@ -143,9 +145,7 @@ public final class Redlock: Sendable {
                 let loop = try EventLoop(time: time)
                 let transport = makeTransport(loop, partition)
                 let names = isPartitioned ? nodes.map { "\($0)#\(partition)" } : nodes
-                let driver = Driver(
-                    transport, nodes: names, loop: loop, policy: policy, ttl: Nanoseconds(configuration.ttl),
-                    observers: observers)
+                let driver = Driver(transport, nodes: names, loop: loop, policy: policy, observers: observers)
                 try driver.start(connectingOnDemand: isPartitioned)
                 drivers.append(driver)
             }
@@ -194,8 +194,8 @@ extension Redlock {
     /// The call can outlast `wait` while nodes are slow, reconnecting or in quarantine. Cancellation still interrupts
     /// the call. On Redis with the default settings, the extra time is up to 11 s: 5 s for unreachable nodes, 3 s of
     /// ``Configuration/quarantine``, and 3 s for a final attempt. Overloaded nodes can add another 2 s. Once an outage
-    /// has lasted 10 s, or if a quarantine has more time left, calls fail at the end of `wait`. If the quarantine
-    /// began before the client's first grant, the call waits for all of it instead.
+    /// has lasted 10 s, or if a quarantine has more time left, calls fail at the end of `wait`. If the client has had
+    /// no grant yet and the quarantine began after its start, one call at a time waits for all of it instead.
     ///
     /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference (which
     /// on macOS requires 26.4). If the lease expires before `body` can start, because this process was paused, the

@@ -1,84 +1,187 @@
-internal import RedlockCore
+package import Redlock
+package import RedlockCore
 package import RedlockIO
-package import RedlockRedis
+internal import RedlockPlatform
+internal import RedlockRedis
 
 #if PostgreSQL || MySQL
 internal import RedlockSQL
 #endif
 
-/// Prepares new nodes, so that they grant locks at once. Blocks.
+/// Prepares nodes for their clients, for `redlock init` and `initializeNodes(neverUsed:)`.
 ///
-/// Clients quarantine an empty node, because it may have lost its data. Only an operator knows that it is new. The
-/// rule: *declare the nodes empty only if all of them answer and look new.* If one node has been used, the others may
-/// be empty because they have lost their locks.
+/// An empty node may be new, or may have lost its data, and a start script cannot tell. The rule: *do to each node what
+/// a new client would do, and wait until that client could get a lock.* That is safe at any time.
+///
+/// Only an operator knows that nodes were never used. On that word, they are declared empty, provided that all of them
+/// answer and look new. If one node has been used, the others may be empty because they have lost their locks.
 package struct Initialization: Sendable {
-    /// What was done, one line for each step.
-    package private(set) var notes: [String] = []
-    /// Why the nodes are not ready; empty if they are.
+    /// The time between two looks at nodes in quarantine. Each look needs a new connection.
+    private static let interval = Nanoseconds.seconds(3)
+
+    /// What was done since the last report, one line for each step.
+    private var notes: [String] = []
+    /// What is wrong with single nodes, or why they were not declared empty.
     package private(set) var problems: [String] = []
+    /// The nodes that have no problem.
+    private var usable: NodeSet
+    /// The quarantines that the last look has found, by node index.
+    private var quarantines: [Quarantine?]
+    /// Whether a table had to be migrated or repaired. Its node has then been used.
+    private var hasOldTable = false
+    private let addresses: [NodeAddress]
+    private let keySpaces: [KeySpace]
+    private let policy: Policy
 
-    /// Whether a table was migrated. The nodes are then in use, and must not be declared empty.
-    private var hasMigrated = false
-
-    package init(_ addresses: [NodeAddress], keySpaces: [KeySpace]) {
-        for address in addresses { makeTable(at: address) }
-        if problems.isEmpty, !hasMigrated { declareEmpty(addresses, keySpaces: keySpaces) }
+    package init(_ addresses: [NodeAddress], lists: [NodeSet], configuration: Redlock.Configuration) {
+        self.addresses = addresses
+        keySpaces = Partition.all(configuration.partitions).map {
+            KeySpace(prefix: configuration.keyPrefixBytes, partition: $0)
+        }
+        policy = Policy(configuration.settings, stores: addresses.map(\.store.capabilities), lists: lists)
+        usable = NodeSet(first: addresses.count)
+        quarantines = addresses.map { _ in nil }
     }
 
-    /// Creates or migrates the lock table on a SQL node. Other nodes need no table.
-    private mutating func makeTable(at address: NodeAddress) {
-        #if PostgreSQL || MySQL
-        guard address.hasTable, let outcome = attempt(on: address, { try SQLTable.make(at: address) }) else { return }
-        hasMigrated = hasMigrated || outcome == .migrated
-        let state =
-            switch outcome {
-            case .made: "was created"
-            case .found: "already exists"
-            case .migrated: "was migrated to the current format, with all its rows"
-            case .repaired:
-                "had been emptied and was repaired; new locks wait until the quarantine ends, and records of finished runs are lost"
-            }
-        notes.append("\(address): the table redlock \(state)")
-        #endif
+    /// Whether a quorum of the nodes grants locks.
+    package var isReady: Bool { policy.quorum.isMet(by: usable) }
+
+    /// Prepares the nodes, and waits for at most one quarantine. Cancellation ends only that wait.
+    ///
+    /// - Parameter report: Receives a line for each step.
+    package mutating func run(neverUsed: Bool, report: (String) -> Void) async {
+        await perform(report) { $0.makeTables() }
+        // A table that is missing, outdated or a stranger's needs the operator, even if the other nodes are a quorum.
+        guard problems.isEmpty else { return usable = NodeSet() }
+        if neverUsed, !hasOldTable {
+            guard await perform(report, { $0.declareEmpty() }) == true else { return usable = NodeSet() }
+        }
+        await perform(report) { $0.look() }
+        for node in usable {
+            guard let quarantine = quarantines[node], isReady else { continue }
+            let seconds = (quarantine.until - Self.now).secondsRoundedUp
+            report("\(addresses[node]): \(quarantine.cause); waiting \(seconds) s for the quarantine to end")
+        }
+        let deadline = Self.now + policy.quarantine.full + Self.interval
+        while isReady, let end = usable.compactMap({ quarantines[$0]?.until }).max(), end <= deadline, !Task.isCancelled
+        {
+            try? await Task.sleep(for: Duration(min(end - Self.now, Self.interval)))
+            await perform(report) { $0.look() }
+        }
+        for node in usable {
+            guard let quarantine = quarantines[node] else { continue }
+            drop(node, because: "still in quarantine: \(quarantine.cause)")
+        }
     }
 
-    private mutating func declareEmpty(_ addresses: [NodeAddress], keySpaces: [KeySpace]) {
-        let nodes = addresses.compactMap { address in
-            attempt(on: address) {
-                (address: address, editors: try MarkerEditor.all(of: address, keySpaces: keySpaces, for: .locks))
-            }
-        }
-        let used = nodes.filter { !$0.editors.allSatisfy(\.serverInfo.looksNew) }
-        if problems.isEmpty, used.isEmpty {
-            for (address, editors) in nodes {
-                guard attempt(on: address, { try editors.forEach { try $0.declareEmpty() } }) != nil else { return }
-                notes.append("\(address): declared empty; ready to grant locks")
-            }
-            return
-        }
-        // A SQL node counts as initialized with any data-loss marker, because a database migration may rerun `init` on
-        // a node that is in use.
-        let arePrepared = nodes.allSatisfy { address, editors in
-            editors.allSatisfy {
-                address.hasTable ? $0.serverInfo.marker != nil : $0.serverInfo.ownMarker?.cause == .declaredEmpty
-            }
-        }
-        if problems.isEmpty, arePrepared { return notes.append("nodes are already initialized for this key prefix") }
-        problems += used.map { "\($0.address): node has been used, or has evicted keys; any quarantine ends by itself" }
-        problems.append("no node was declared empty")
-    }
+    private static var now: Instant { Instant(nanoseconds: BootClock.nanoseconds) }
 
-    /// Runs `step`. If it throws, records the error with the node's address and returns nil.
-    private mutating func attempt<Value>(on address: NodeAddress, _ step: () throws -> Value) -> Value? {
-        do {
-            return try step()
-        } catch {
-            problems.append("\(address): \(error)")
-            return nil
+    /// Runs a step on a thread of its own, because it blocks. Returns nil if there is no thread for it.
+    @discardableResult
+    private mutating func perform<Value: Sendable>(
+        _ report: (String) -> Void, _ step: @escaping @Sendable (inout Self) -> Value
+    ) async -> Value? {
+        let value: Value?
+        (self, value) = await withCheckedContinuation { [self] caller in
+            do {
+                try startThread("redlock-init") {
+                    var state = self
+                    let value = step(&state)
+                    caller.resume(returning: (state, value))
+                }
+            } catch {
+                var state = self
+                for node in usable { state.drop(node, because: "\(error)") }
+                caller.resume(returning: (state, nil))
+            }
         }
+        for note in exchange(&notes, with: []) { report(note) }
+        return value
     }
 }
 
-extension NodeAddress {
-    fileprivate var hasTable: Bool { store == .postgreSQL || store == .mariaDB }
+// MARK: - The steps, which block
+
+extension Initialization {
+    /// Creates, migrates or repairs the lock table on each SQL node. Other nodes need no table.
+    private mutating func makeTables() {
+        #if PostgreSQL || MySQL
+        for node in usable where SQLTable.statements(for: addresses[node]) != nil {
+            guard let outcome = attempt(on: node, { try SQLTable.make(at: $0) }) else { continue }
+            hasOldTable = hasOldTable || outcome == .migrated || outcome == .repaired
+            let state =
+                switch outcome {
+                case .made: "was created"
+                case .found: "already exists"
+                case .migrated: "was migrated to the current format, with all its rows"
+                case .repaired: "had been emptied and was repaired; records of finished runs are lost"
+                }
+            notes.append("\(addresses[node]): the table redlock \(state)")
+        }
+        #endif
+    }
+
+    /// Returns false if a node is in quarantine and cannot be declared empty, or has not answered.
+    private mutating func declareEmpty() -> Bool {
+        let nodes = usable.compactMap { node in editors(of: node).map { (index: node, editors: $0) } }
+        let pending = nodes.filter { node in
+            node.editors.contains { FirstContact(with: $0.serverInfo, at: Self.now, policy: policy).quarantine != nil }
+        }
+        let used = nodes.filter { !$0.editors.allSatisfy { $0.serverInfo.looksNew(policy) } }
+        guard problems.isEmpty, used.isEmpty else {
+            if problems.isEmpty, pending.isEmpty { return true }
+            problems += used.map { "\(addresses[$0.index]): node has been used, or has evicted keys" }
+            problems.append("no node was declared empty")
+            return false
+        }
+        let hasWaitingClients = nodes.contains { $0.editors.contains { $0.serverInfo.ownMarker?.cause == .firstUse } }
+        for (node, editors) in nodes {
+            let declared: Void? = attempt(on: node) { [policy] _ in
+                for editor in editors where editor.serverInfo.ownMarker?.cause != .declaredEmpty {
+                    try editor.declareEmpty(policy: policy)
+                }
+            }
+            guard declared != nil else { return false }
+            notes.append("\(addresses[node]): declared empty")
+        }
+        // Running clients see the declaration with their next probe.
+        if hasWaitingClients { usleep(UInt32((policy.probeInterval * 5 / 4).count / 1_000)) }
+        return true
+    }
+
+    /// Begins the quarantines that are due, and notes the one that ends last on each node.
+    private mutating func look() {
+        for node in usable {
+            guard let editors = editors(of: node) else { continue }
+            let found = attempt(on: node) { [policy] _ in
+                try editors.compactMap { try $0.beginQuarantineIfDue(at: Self.now, policy: policy) }
+            }
+            quarantines[node] = found?.max { $0.until < $1.until }
+        }
+    }
+
+    private mutating func editors(of node: Int) -> [MarkerEditor]? {
+        attempt(on: node) { [keySpaces, policy] address in
+            let editors = try MarkerEditor.all(of: address, keySpaces: keySpaces, for: .locks)
+            if case .failure(let error) = Handshake.server(editors[0].serverInfo).primary(under: policy) {
+                throw MarkerEditor.Failure(description: error.text)
+            }
+            return editors
+        }
+    }
+
+    /// Runs `step` with the node's address. If it throws, drops the node and returns nil.
+    private mutating func attempt<Value>(on node: Int, _ step: (NodeAddress) throws -> Value) -> Value? {
+        do {
+            return try step(addresses[node])
+        } catch {
+            drop(node, because: "\(error)")
+            return nil
+        }
+    }
+
+    private mutating func drop(_ node: Int, because problem: String) {
+        usable.remove(node)
+        problems.append("\(addresses[node]): \(problem)")
+    }
 }

@@ -53,28 +53,39 @@ package final class MarkerEditor {
 
     /// Stores a data-loss marker that says the node had no locks to lose, so clients skip the quarantine. Throws if a
     /// client has noticed a loss since the marker was read.
-    package func declareEmpty() throws {
-        if try replaceMarker() { return }
-        // The first client may have reached the new server just now.
-        transport.send([Command(asking: .identity)])
-        if case .answers(let answers) = try Self.nextEvent(of: transport),
-            case .identity(.server(let info)) = answers.first
-        {
-            serverInfo = info
+    package func declareEmpty(policy: Policy = Policy(stores: [.redis])) throws {
+        // The first client may reach the new server just now, and another `init` may declare it empty.
+        for _ in 0..<2 {
+            var marker = DataLossMarker(
+                for: serverInfo, random: .random(in: 0 ... .max), cause: .declaredEmpty,
+                noticedAt: serverInfo.clock ?? .zero)
+            // Waiting clients would take a new ID for another loss of data.
+            marker.id = serverInfo.ownMarker?.id ?? marker.id
+            try store(marker)
+            if serverInfo.ownMarker?.cause == .declaredEmpty { return }
+            guard serverInfo.looksNew(policy) else { break }
         }
-        guard try serverInfo.ownMarker?.cause == .declaredEmpty || serverInfo.looksNew && replaceMarker() else {
-            throw Failure(description: "a client has just changed the data-loss marker; try again")
-        }
+        throw Failure(description: "a client has just changed the data-loss marker")
     }
 
-    private func replaceMarker() throws -> Bool {
-        var marker = DataLossMarker(for: serverInfo, random: .random(in: 0 ... .max), cause: .declaredEmpty)
-        // Waiting clients would take a new ID for another loss of data.
-        marker.id = serverInfo.ownMarker?.id ?? marker.id
-        transport.send([Command(marker: marker.description, insteadOf: serverInfo.marker)])
-        guard case .answers(let answers) = try Self.nextEvent(of: transport) else { return false }
+    /// Begins a quarantine if a client would begin one, and returns the quarantine that a new client now faces.
+    func beginQuarantineIfDue(at now: Instant, policy: Policy) throws -> Quarantine? {
+        let contact = FirstContact(with: serverInfo, at: now, policy: policy, random: .random(in: 0 ... .max))
+        if let marker = contact.marker { try store(marker) }
+        return contact.quarantine
+    }
+
+    /// Replaces the marker unless another process has done so since it was read, and reads the server's info again.
+    private func store(_ marker: DataLossMarker) throws {
+        _ = try answer(to: Command(marker: marker.description, insteadOf: serverInfo.marker))
+        if case .identity(.server(let info)) = try answer(to: Command(asking: .identity)) { serverInfo = info }
+    }
+
+    private func answer(to command: Command) throws -> Answer? {
+        transport.send([command])
+        guard case .answers(let answers) = try Self.nextEvent(of: transport) else { return nil }
         if case .failed(let error) = answers.first { throw Failure(description: error.text) }
-        return answers == [.granted]
+        return answers.first
     }
 
     private static func nextEvent(of transport: BlockingTransport) throws -> ConnectionEvent {

@@ -1,35 +1,28 @@
 public import Redlock
-internal import RedlockCore
 internal import RedlockIO
-internal import RedlockPlatform
-internal import RedlockRedis
 
 extension Redlock {
-    /// Declares the nodes new, so that they grant locks without a quarantine, as `redlock init` does. On a SQL server,
-    /// also creates or migrates the table. Clients that are waiting go on.
+    /// Prepares the nodes, and returns when they grant locks, as `redlock init` does. On a SQL server, also creates or
+    /// migrates the table.
     ///
-    /// Call this where the servers are created, as in a test's set-up or a first deployment. **Do not call it at each
-    /// start of a service:** a Redis that has restarted without its data looks new until a running client notices the
-    /// loss. On nodes that are already initialized, and on nodes in memory, the call does nothing.
+    /// If a node is new or may have lost locks, the call begins its quarantine and waits for the end, 36 s by default.
+    /// The call is safe at any time, also beside other calls and clients. It succeeds if a quorum of the nodes is ready.
+    /// On nodes in memory, it does nothing.
     ///
-    /// - Throws: `RedlockError` with the code `unavailable` if a node does not answer, has been used, or is known to
-    ///   have lost data. Each step on a node may take 10 s, and cancellation does not interrupt it.
-    public func initializeNodes() async throws(RedlockError) {
+    /// - Parameter neverUsed: Whether to skip the quarantine of new nodes, as for a test's own server. **Pass true only
+    ///   if no client has ever had a lock on them, and never at the start of a service:** a Redis that has restarted
+    ///   without its data looks new too, and would grant locks that are still held.
+    /// - Throws: `RedlockError` with the code `unavailable` if a table cannot be prepared, if no quorum is ready after
+    ///   one quarantine, or if the task is cancelled during that wait. With `neverUsed`, also if any node does not answer, or if one is in quarantine and
+    ///   one has been used. Each step on a node may take 10 s, and cancellation does not interrupt it.
+    public func initializeNodes(neverUsed: Bool = false) async throws(RedlockError) {
         let addresses = try await addressesWithCredentials()
-        let keySpaces = Partition.all(configuration.partitions).map {
-            KeySpace(prefix: configuration.keyPrefixBytes, partition: $0)
-        }
-        let problems: [String] = await withCheckedContinuation { caller in
-            do {
-                try startThread("redlock-init") {
-                    caller.resume(returning: Initialization(addresses, keySpaces: keySpaces).problems)
-                }
-            } catch {
-                caller.resume(returning: ["\(error)"])
-            }
-        }
-        guard problems.isEmpty else {
-            throw RedlockError(.unavailable, "could not initialize the nodes: \(problems.joined(separator: "; "))")
+        guard !addresses.isEmpty else { return }
+        var initialization = Initialization(addresses, lists: lists, configuration: configuration)
+        await initialization.run(neverUsed: neverUsed) { _ in }
+        guard initialization.isReady else {
+            let problems = initialization.problems.joined(separator: "; ")
+            throw RedlockError(.unavailable, "could not initialize the nodes: \(problems)")
         }
         await probeNodes()
     }

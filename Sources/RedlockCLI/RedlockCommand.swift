@@ -6,7 +6,9 @@ import RedlockPlatform
 package enum RedlockCommand {
     static let program = Program(
         "redlock", summary: "distributed locks on independent nodes", version: version,
-        subcommands: everyday + [admin.asSubcommand("admin", beside: everyday), URLHelp.subcommand])
+        subcommands: everyday + [
+            admin.asSubcommand("admin", beside: everyday), URLHelp.subcommand, QuarantineHelp.subcommand,
+        ])
 
     private static let everyday = [
         RunCommand.subcommand, StatusCommand.subcommand, ListCommand.subcommand, BreakCommand.subcommand,

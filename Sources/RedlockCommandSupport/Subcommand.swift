@@ -51,3 +51,14 @@ package struct Subcommand: Sendable {
         return ([head] + tables + (notes.isEmpty ? [] : [notes])).joined(separator: "\n\n")
     }
 }
+
+extension Subcommand {
+    /// Creates a subcommand that only prints a help text.
+    package init(topic: String, summary: String, text: String) {
+        self.init(topic, summary: summary, notes: text) { arguments in
+            _ = try arguments.words(atMost: 0)
+            Console.say(text)
+            return 0
+        }
+    }
+}

@@ -19,6 +19,8 @@ package struct NodeAddress: Hashable, Sendable {
     package var passwordFile: String?
     package var database: Int = 0
     package var store = Store.redis
+    /// Whether the operator has declared that this Redis keeps all keys in a restart, with `?durable=true`.
+    package var isDeclaredDurable = false
     /// The name of the database on PostgreSQL or MySQL.
     package var databaseName: String?
     /// The schema of the table on PostgreSQL; nil for `public`.

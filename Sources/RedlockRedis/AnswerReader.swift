@@ -7,8 +7,7 @@ struct AnswerReader {
     struct Expectation {
         /// The command's operation; nil for the reads that ``MarkerCheck`` needs.
         let operation: Command.Operation?
-        /// The number of commands that the reply answers: 1, or more for a ``BatchScript``. For the reads of a
-        /// ``MarkerCheck``, the number of replies.
+        /// The number of commands that the reply answers: 1, or more for a ``BatchScript``.
         let count: Int32
 
         var verb: Verb? { if case .verb(let verb) = operation { verb } else { nil } }
@@ -37,7 +36,7 @@ struct AnswerReader {
     /// true if the caller must now send them.
     mutating func expectMarkerIfNeeded() -> Bool {
         guard expected.last(where: { $0.verb != nil || $0.operation == nil })?.verb != nil else { return false }
-        expected.append(Expectation(nil, count: markerCheck?.readsEvictions == true ? 2 : 1))
+        expected.append(Expectation(nil))
         return true
     }
 
@@ -84,8 +83,6 @@ struct AnswerReader {
             readBatch(reply, of: verb, count: Int(expected[oldest].count), into: &answers)
         case .verb(let verb):
             add(Answer(reply, to: verb), to: &answers)
-        case nil where expected[oldest].count == 1:
-            try markerCheck?.compare(marker: reply, stats: nil, passingTo: &answers)
         case nil:
             guard let marker = gathered.popLast() else { return gathered.append(reply) }
             try markerCheck?.compare(marker: marker, stats: reply, passingTo: &answers)

@@ -37,6 +37,11 @@ package struct InfoText {
     /// Whether the server is a replica; nil if it does not report its role.
     package var isReplica: Bool? { self["role"].map { $0 == "slave" || $0 == "replica" } }
 
+    /// The policy by which the server evicts keys when its memory is full; nil if it evicts none, or hides its policy.
+    var evictionPolicy: Substring? {
+        self["maxmemory_policy"] == "noeviction" || self["maxmemory"] == "0" ? nil : self["maxmemory_policy"]
+    }
+
     /// The fields of each replica that is `online`, such as `lag=0`; nil if the server does not list its replicas.
     var onlineReplicas: [[Substring]]? {
         guard let count = self["connected_slaves"].flatMap({ UInt8($0) }) else { return nil }

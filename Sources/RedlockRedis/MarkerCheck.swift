@@ -3,9 +3,9 @@ internal import RedlockCore
 /// Discards grants that a server issued just after `FLUSHALL` or an eviction.
 ///
 /// Neither closes a connection, and the next probe may be a second away. The rule: *every socket write that contains
-/// lock commands ends with a read of the data-loss marker, and of `evicted_keys` if the server can evict. The answers
-/// to those commands are delivered only if both are as in the last probe.* The reads need no extra round trip, and are
-/// shared by all commands in the write.
+/// lock commands ends with a read of the data-loss marker and of `evicted_keys`. The answers to those commands are
+/// delivered only if both are as in the last probe.* The reads need no extra round trip, and are shared by all commands
+/// in the write. The server's policy cannot replace the count: it may be hidden, or have changed a moment ago.
 ///
 /// If only the marker has changed, the connection is closed, and the next handshake reveals the data loss. A full cache
 /// evicts all the time, and holders must still be able to renew. So this check leaves the connection open after an
@@ -16,16 +16,12 @@ struct MarkerCheck {
     /// The reply to the last probe's read of the data-loss marker.
     private var marker: Reply
     private var evictions: Int64?
-    /// Whether lock commands must also be followed by `INFO stats`.
-    private(set) var readsEvictions: Bool
     /// The answers that are held back until the next read of the data-loss marker.
     private var withheld: [(answer: Answer, mayFollowLoss: Bool)] = []
 
     init(marker: Reply, handshake: Handshake) {
-        let info = try? handshake.primary.get()
         self.marker = marker
-        evictions = info?.evictions
-        readsEvictions = info?.evictionPolicy != nil && evictions != nil
+        evictions = try? handshake.primary.get().evictions
     }
 
     /// Appends the answer to `answers`, or holds it back until the data-loss marker has been checked. The order of the
@@ -44,11 +40,11 @@ struct MarkerCheck {
 
     /// Delivers the answers that were waiting for these reads. Throws if only the marker has changed.
     ///
-    /// - Parameter stats: The reply to `INFO stats`; nil if it was not sent.
-    mutating func compare(marker: Reply, stats: Reply?, passingTo answers: inout [Answer])
+    /// - Parameter stats: The reply to `INFO stats`.
+    mutating func compare(marker: Reply, stats: Reply, passingTo answers: inout [Answer])
         throws(ReplyReader.ProtocolError)
     {
-        let hasEvicted = stats.map { ServerInfoReader.evictions(in: $0) != evictions } ?? false
+        let hasEvicted = ServerInfoReader.evictions(in: stats) != evictions
         guard withheld.isEmpty || hasEvicted || marker == self.marker else { throw .markerChanged }
         for (answer, mayFollowLoss) in withheld { answers.append(hasEvicted && mayFollowLoss ? Self.evicted : answer) }
         withheld.empty()

@@ -8,11 +8,10 @@ extension ServerInfo.Persistence {
 
     /// Reads the state of the append-only file and of the replicas.
     ///
-    /// - Parameter settings: The replies to `CONFIG GET`. Many servers deny that command, and are then taken to have
-    ///   the default, `appendfsync everysec`.
-    init(_ info: InfoText, settings: some Sequence<Reply>) {
-        let words = settings.flatMap { reply -> [Reply] in if case .list(let words) = reply { words } else { [] } }
-        self.init(Self.diskSync(info, settings: words))
+    /// - Parameter settings: The names and values from `CONFIG GET`. Many servers deny that command, and are then taken
+    ///   to have the default, `appendfsync everysec`.
+    init(_ info: InfoText, settings: [Reply]) {
+        self.init(Self.diskSync(info, settings: settings))
         writtenOffset = info["master_repl_offset"].flatMap { Int64($0) } ?? 0
         for fields in info.onlineReplicas ?? [] {
             let offset = fields.first { $0.hasPrefix("offset=") }.flatMap { Int64($0.dropFirst("offset=".count)) }
@@ -33,5 +32,12 @@ extension ServerInfo.Persistence {
         guard !isIncomplete, !isPaused, info["aof_last_write_status"] != "err" else { return .pending }
         if fsync == "always" { return .everyWrite }
         return info["aof_pending_bio_fsync"] ?? "0" == "0" ? .everySecond : .pending
+    }
+}
+
+extension [Reply] {
+    /// The names and values in the replies to `CONFIG GET` that follow the replies to a probe.
+    var settings: [Reply] {
+        dropFirst(ServerInfoReader.probeReplies).flatMap { if case .list(let words) = $0 { words } else { [Reply]() } }
     }
 }

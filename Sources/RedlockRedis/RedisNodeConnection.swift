@@ -111,6 +111,7 @@ final class RedisNodeConnection {
     /// a replica that is not replicating from this primary.
     private func addingKnownReplicas(to handshake: Handshake) -> Handshake {
         guard case .server(var serverInfo) = handshake, let servers else { return handshake }
+        if serverInfo.durability != nil { serverInfo.durability = .replicated }
         guard let shown = serverInfo.replicas, shown.following < known.replicas else { return .server(serverInfo) }
         if case .sentinel(let name, _) = address.topology {
             known.sentinelWatch.keepAsking { [address, known] in SentinelLookup(of: name, at: address, known: known) }

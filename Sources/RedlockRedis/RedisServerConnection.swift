@@ -32,9 +32,8 @@ final class RedisServerConnection {
     private let handler: (ConnectionEvent) -> Void
     private let onFailedBatch: () -> Void
     private var answerReader = AnswerReader()
-    /// The encoded `GET` of the data-loss marker key, which is sent after lock commands to detect a `FLUSHALL` (see
-    /// ``MarkerCheck``). Nil if that check is disabled.
-    private let markerRead: [UInt8]?
+    /// The encoded reads of the ``MarkerCheck``, which follow lock commands. Empty if that check is disabled.
+    private var markerReads: [[UInt8]] = []
     /// Whether this is a subscription connection.
     private let isListener: Bool
     private let triesCommands: Bool
@@ -59,7 +58,9 @@ final class RedisServerConnection {
         self.onFailedBatch = onFailedBatch
         self.handler = handler
         formatter = CommandFormatter(label: identity.label, keys: keys)
-        markerRead = checksMarker ? formatter.format(["GET"].words + [keys.marker]) : nil
+        if checksMarker {
+            markerReads = [formatter.format(["GET"].words + [keys.marker]), formatter.format(ServerInfoReader.stats)]
+        }
         socket = RedisSocket(to: address, by: connectors, order: order)
         if keys.isOnCluster, let addressOfMember {
             redirects = Redirects(from: socket, at: address.endpoint, by: connectors, addressOfMember: addressOfMember)
@@ -76,7 +77,9 @@ final class RedisServerConnection {
         var commands = address.sessionCommands + [["PING"]]
         if let name = identity.connectionName { commands.append(["CLIENT", "SETNAME", name]) }
         let trial = triesCommands ? [CommandTrial.command(in: keys)] : []
-        askInHandshake(commands.map { $0.words } + trial + ServerInfoReader.probe(markerKey: keys.marker))
+        let durability = address.isDeclaredDurable && !isListener ? ServerInfo.Durability.commands : []
+        let probe = ServerInfoReader.probe(markerKey: keys.marker) + durability.map(\.words)
+        askInHandshake(commands.map(\.words) + trial + probe)
         redirects?.onReplies = { [self] in receive(from: $0) }
         socket.open(
             onReplies: { [self] reader throws(ReplyReader.ProtocolError) in
@@ -124,10 +127,7 @@ final class RedisServerConnection {
     }
 
     func flush() {
-        if let markerRead, answerReader.expectMarkerIfNeeded() {
-            write(markerRead)
-            if answerReader.markerCheck?.readsEvictions == true { write(formatter.format(ServerInfoReader.stats)) }
-        }
+        if !markerReads.isEmpty, answerReader.expectMarkerIfNeeded() { for read in markerReads { write(read) } }
         socket.flush()
     }
 
@@ -164,7 +164,7 @@ extension RedisServerConnection {
         case (_, .error(let text)): readError(text, to: command)
         default: break
         }
-        if ["INFO", "TIME", "GET"].contains(command) { opening?.infoReplies.append(reply) }
+        if ["INFO", "TIME", "GET", "CONFIG"].contains(command) { opening?.infoReplies.append(reply) }
         guard !socket.isClosed, let opening, opening.unanswered.isEmpty else { return }
         // Every client must detect a cluster, because key names get a hash tag there. If INFO is denied, detect the
         // cluster with HELLO, which needs no permission.
@@ -178,7 +178,7 @@ extension RedisServerConnection {
             let handshake = try ServerInfoReader.handshake(opening.infoReplies)
             self.opening = nil
             connectors.hasWorked = true
-            if markerRead != nil {
+            if !markerReads.isEmpty {
                 let marker = opening.infoReplies[ServerInfoReader.markerReply]
                 answerReader.markerCheck = MarkerCheck(marker: marker, handshake: handshake)
             }
@@ -201,9 +201,10 @@ extension RedisServerConnection {
         }
         // Continue the handshake despite this error. If the node is unusable, the lock commands will fail later.
         //
-        // Report only the first error. Ignore errors from the optional `CLIENT SETNAME`, and cluster replies such as
-        // MOVED.
-        guard opening?.firstError == nil, command != "CLIENT", !Reply.error(text).showsCluster else { return }
+        // Report only the first error. Ignore errors from the optional `CLIENT SETNAME` and `CONFIG GET`, and
+        // cluster replies such as MOVED.
+        guard opening?.firstError == nil, !["CLIENT", "CONFIG"].contains(command), !Reply.error(text).showsCluster
+        else { return }
         opening?.firstError = words
         handler(.handshakeError(words))
     }

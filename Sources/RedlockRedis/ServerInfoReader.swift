@@ -38,7 +38,8 @@ package enum ServerInfoReader {
 
     /// Parses the server's identity, role, clock and replicas. Throws if the server cannot serve commands yet.
     ///
-    /// - Parameter replies: The replies to the commands of ``probe(markerKey:)``, in the same order.
+    /// - Parameter replies: The replies to the commands of ``probe(markerKey:)``, in the same order. Those to
+    ///   the commands for the server's persistence or durability may follow.
     package static func handshake(_ replies: [Reply]) throws(NotReady) -> Handshake {
         let info = info(in: replies)
         guard info.mode != "sentinel" else {
@@ -69,12 +70,12 @@ package enum ServerInfoReader {
         readIdentity(info, into: &serverInfo)
         if serverInfo.incarnation == nil { serverInfo.identityProblem = identityProblem(replies[0]) }
         serverInfo.replicas = replicas(info)
-        if let policy = info["maxmemory_policy"], policy != "noeviction", info["maxmemory"] != "0" {
-            serverInfo.evictionPolicy = InfoText.printable(policy)
-        }
+        serverInfo.evictionPolicy = info.evictionPolicy.map { InfoText.printable($0) }
         serverInfo.evictions = info["evicted_keys"].flatMap { Int64($0) }
         if replies.count == Question.persistence.replies {
-            serverInfo.persistence = ServerInfo.Persistence(info, settings: replies.suffix(2))
+            serverInfo.persistence = ServerInfo.Persistence(info, settings: replies.settings)
+        } else if replies.count == probeReplies + ServerInfo.Durability.commands.count {
+            serverInfo.durability = ServerInfo.Durability(replies)
         }
         return .server(serverInfo)
     }
@@ -119,9 +120,10 @@ extension ServerInfoReader {
     /// Finds `evicted_keys` in the reply to ``stats``. Skips the other fields, because this runs for every batch.
     static func evictions(in reply: Reply) -> Int64? {
         guard case .text(let text) = reply else { return nil }
-        let field = "evicted_keys:".utf8
-        let line = text.utf8.split(separator: UInt8(ascii: "\n")).first { $0.starts(with: field) }
-        return line.flatMap { Int64(String(decoding: $0.dropFirst(field.count).prefix { $0 != 0x0d }, as: UTF8.self)) }
+        let field = "\nevicted_keys:"
+        return unsafe text.withCString { info in
+            unsafe strstr(info, field).map { Int64(unsafe strtoll($0 + field.utf8.count, nil, 10)) }
+        }
     }
 
     private static func readIdentity(_ info: InfoText, into serverInfo: inout ServerInfo) {

@@ -36,9 +36,20 @@ package enum SQLTable {
 
     /// Creates the table unless it exists, and migrates an older one. Each step blocks for at most ``timeoutSeconds``.
     package static func make(at address: NodeAddress) throws(Failure) -> Outcome {
-        let table = try open(address)
-        var outcome = try table.make()
+        var table = try open(address)
+        var outcome: Outcome
+        do { outcome = try table.make() } catch {
+            // Another process may have created the table at the same moment.
+            guard error != .silence else { throw error }
+            table = try open(address)
+            outcome = try table.make()
+        }
         var problem = problem(at: address)
+        if problem?.description == SQLServer.versionRowMissing {
+            // On MySQL, a process that is creating the table inserts that row in a second step.
+            sleep(1)
+            problem = self.problem(at: address)
+        }
         if problem?.description.hasSuffix(TableVersion.tooOld) == true {
             try SQLMigration.migrate(at: address)
             outcome = .migrated

@@ -67,20 +67,24 @@ public final class InMemoryNodes: Sendable {
     let state: Locked<State>
     let time: any TimeSource
     let keepsKeys: Bool
+    let isDurable: Bool
 
     /// Creates nodes that are running and initialized, so they grant locks immediately.
     ///
     /// - Parameters:
     ///   - count: 1 to 15.
     ///   - clock: The clock of the nodes and of every `Redlock` on them. Default: the system clock.
-    ///   - keepsKeys: Whether a node keeps its keys across a restart. Default true. If false, a restart erases the keys
-    ///     and starts a quarantine. Holders then restore their keys, and new locks wait until the quarantine ends.
-    public init(_ count: Int, clock: ManualClock? = nil, keepsKeys: Bool = true) {
+    ///   - keepsKeys: Whether a node keeps its keys across a restart. Default true. As on Redis, clients cannot
+    ///     tell, so each restart starts a quarantine: holders keep or restore their keys, and new locks wait.
+    ///   - durable: Whether the nodes are declared durable, as by `?durable=true` in a URL. Default false. If true, the
+    ///     quarantine after a restart that keeps the keys lasts only 3 s.
+    public init(_ count: Int, clock: ManualClock? = nil, keepsKeys: Bool = true, durable: Bool = false) {
         precondition((1...Limits.nodes).contains(count), "expected 1 to \(Limits.nodes) nodes, got \(count)")
         time = clock?.time ?? MachineTime()
         self.keepsKeys = keepsKeys
+        isDurable = durable
         var node = Node()
-        // Mark the node as initialized, as `redlock init` does. Otherwise clients would suspect that the empty node has
+        // Mark the node as initialized, as `redlock init --never-used` does. Otherwise clients would suspect that the empty node has
         // lost data, and a test would have to wait out a quarantine before its first lock.
         node.stored.marker = DataLossMarker(incarnation: "\(node.run)", id: 1, cause: .declaredEmpty).description
         state = Locked(State(nodes: Array(repeating: node, count: count)))
@@ -446,11 +450,12 @@ extension InMemoryNodes.Node {
         freeIndices = []
     }
 
-    func handshake(at now: InMemoryNodes.Moment, index: Int, keepsKeys: Bool) -> Handshake {
+    func handshake(at now: InMemoryNodes.Moment, index: Int, of nodes: InMemoryNodes) -> Handshake {
         let name = "memory-\(index + 1)"
         let clock = Nanoseconds(now.wall + clockLead)
-        var info = ServerInfo(name: name, incarnation: "\(keepsKeys ? 1 : run)", clock: clock, marker: stored.marker)
-        info.persistence = .init(keepsKeys ? .everyWrite : .never)
+        var info = ServerInfo(name: name, incarnation: "\(run)", clock: clock, marker: stored.marker)
+        info.persistence = .init(nodes.keepsKeys ? .everyWrite : .never)
+        info.durability = nodes.isDurable ? .confirmed : nil
         return .server(info)
     }
 

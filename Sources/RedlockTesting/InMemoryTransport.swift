@@ -207,10 +207,10 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
             state.changes += 1
             switch requests[answered].request {
             case .shakeHands:
-                output.handshake = state.nodes[node].handshake(at: now, index: node, keepsKeys: shared.keepsKeys)
+                output.handshake = state.nodes[node].handshake(at: now, index: node, of: shared)
             case .command(let command, _) where [.ask(.identity), .ask(.persistence)].contains(command.operation):
                 output.answers.append(
-                    .identity(state.nodes[node].handshake(at: now, index: node, keepsKeys: shared.keepsKeys)))
+                    .identity(state.nodes[node].handshake(at: now, index: node, of: shared)))
             case .command(let command, let key):
                 var published: [(message: Channel.Message, name: [UInt8])] = []
                 let answer = state.nodes[node].execute(command, on: key, at: now, client: client) {

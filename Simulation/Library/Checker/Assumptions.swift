@@ -25,8 +25,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case bootClocks = "client-clock-runs"
     // The assumption behind the guarantee "A holder learns of a loss in advance".
     case promptWrites = "no-pause-before-write"
-    // Assumptions behind the guarantee for "Restarts and failovers". The default quarantine needs only the first.
-    case sameTTL = "same-ttl"
+    // The assumption that replaces the quarantine if that is below 8 s, or differs between the clients.
     case reclaim = "reclaim-in-time"
     // The assumption behind the guarantee "A job runs once".
     case jobRecords = "job-records-kept"
@@ -49,12 +48,9 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         case .oneNodeList: "Clients used different servers for the same lock."
         case .bootClocks: "The holder's clock stood still while its virtual machine was stopped."
         case .promptWrites: "The holder was paused between its check and its write. Only a fencing token prevents this."
-        case .sameTTL:
-            "Nodes lost the holder's key, and a client with a shorter TTL had a shorter quarantine. Above 30 s, give all "
-                + "clients of a lock the same TTL."
         case .reclaim:
-            "Nodes lost the holder's key, and the holder did not restore it within a quarantine that was set too short "
-                + "for its TTL. The automatic quarantine prevents a second holder."
+            "Nodes lost the holder's key, and the holder did not restore it within a quarantine that was too short. "
+                + "The same quarantine of 8 s or more in all clients prevents a second holder."
         case .jobRecords: "Nodes lost the record of a job, or a minimum hold. The quarantine protects neither."
         case .fencingCounters: "Nodes lost their fencing counters, and a client's wall clock was behind the last token."
         }
@@ -122,7 +118,7 @@ extension RunState {
         let isExposed = client.margin(without: freeNodes(despite: holder, for: competitor.client, at: moment)) <= 0
         let keys = client.nodes.map { missingKey(of: holder, on: $0, for: competitor.client, at: moment) }
         return Excuse(
-            keys.compactMap(breach).filter { isExposed || ![.reclaim, .sameTTL].contains($0.assumption) }, for: holder)
+            keys.compactMap(breach).filter { isExposed || $0.assumption != .reclaim }, for: holder)
     }
 
     /// Returns the excuse for a valid lease whose key is missing on the `free` nodes, so that the competitor could
@@ -173,7 +169,7 @@ extension RunState {
             return (.listedReplica, key.node, "\(loss), and the holder was still on the old primary")
         }
         guard let obstacle = failedReclaim(of: key) else { return nil }
-        if let assumption = shortfall(ofQuarantineFor: key) { return (assumption, key.node, "\(loss), \(obstacle)") }
+        if outlastsQuarantine(key) { return (.reclaim, key.node, "\(loss), \(obstacle)") }
         // The quarantine outlasts the lease only if the clocks that measure the two agree.
         if clients[key.holder].stoppedUntil >= since { return (.bootClocks, key.node, "\(loss), \(obstacle)") }
         return ratesDifferedAt >= since ? (.clockRates, key.node, "\(loss), \(obstacle)") : nil
@@ -235,13 +231,11 @@ extension RunState {
         }
     }
 
-    /// Returns the assumption on which a lost key depends because its promise outlasts the competitor's quarantine. Nil
-    /// if the settings of the two clients leave no such gap.
-    private func shortfall(ofQuarantineFor key: MissingKey) -> Assumption? {
-        guard key.quarantine < options.quarantine(covering: key.promise.length) else { return nil }
-        let isFixed = [key.holder, key.competitor].contains { options.fixedQuarantine(of: $0) != nil }
-        if isFixed { return .reclaim }
-        return key.quarantine < SimulationOptions.automaticQuarantine(ttl: key.promise.length) ? .sameTTL : nil
+    /// Whether the promise of a lost key outlasts the competitor's quarantine, because that quarantine is below 8 s or
+    /// shorter than the holder's.
+    private func outlastsQuarantine(_ key: MissingKey) -> Bool {
+        key.quarantine < max(SimulationOptions.shortestSafeQuarantine, options.quarantine(of: key.holder))
+            && key.quarantine < options.quarantine(covering: key.promise.length)
     }
 
     /// Describes why the holder could not restore a lost key before the competitor's quarantine ended. Returns nil if
@@ -272,7 +266,7 @@ extension RunState {
         }
         if key.promise.isRepairRefused { return "the node had another client's key" }
         if key.grantedAt > quarantine.lowerBound { return "its attempt was still in progress" }
-        let reaction = min(clients[key.holder].shortestQuarantine.count, 3 * Format.second)
+        let reaction = min(clients[key.holder].quarantine.count, 3 * Format.second)
         let toReconnect = reaction / 6 + options.connectTimeout
         let needed = max(reaction, toReconnect)
         return key.quarantine < needed ? "with its settings, noticing a loss can take \(Format.length(needed))" : nil

@@ -187,13 +187,12 @@ extension Clients {
         }
     }
 
-    /// Adds a quarantine to the trace. The report has its end for the default TTL, and a longer TTL waits longer.
+    /// Adds a quarantine to the trace.
     private func trace(_ report: Report, client: Int, timeline: inout Timeline) {
         guard case .quarantined(let index, let quarantine) = report else { return }
-        let end = quarantine.since + Nanoseconds(options.quarantine(of: client, ttl: options.ttl(of: client)))
         timeline.trace(
             .quarantine, client: client, node: processes[client].view[index],
-            value: time(of: end, client: client),
+            value: time(of: quarantine.until, client: client),
             quarantine.reason.words)
     }
 }

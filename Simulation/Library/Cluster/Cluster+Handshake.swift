@@ -17,7 +17,10 @@ extension Cluster {
     mutating func handshake(of node: Int, at time: Int64) -> Handshake {
         var serverInfo = nodes[node].serverInfo(as: node, at: time)
         if nodes[node].silences > 0 { return .server(ServerInfo(clock: serverInfo.clock, marker: serverInfo.marker)) }
-        serverInfo.replicas = options.replicas(ofNode: node).serverInfo
+        serverInfo.replicas = (nodes[node].isDurable ? .none : options.replicas(ofNode: node)).serverInfo
+        if options.declaresDurable, nodes[node].store == .redis {
+            serverInfo.durability = nodes[node].isDurable ? .confirmed : .refuted("it can lose writes")
+        }
         guard let defect = nodes[node].handshakeDefects.last else { return .server(serverInfo) }
         nodes[node].wrongHandshakes += 1
         // What the library's reader makes of such answers.
@@ -55,5 +58,15 @@ extension SimulatedNode {
             serverInfo.uptime = clock - Nanoseconds(primarySince)
         }
         return serverInfo
+    }
+}
+
+extension FaultSchedule {
+    /// Whether the node is declared durable, and passes the clients' checks. A node on which the schedule fails over,
+    /// evicts, restores or changes the persistence is taken to show that in its settings from the start.
+    func isDurable(node: Int) -> Bool {
+        let kinds: [Fault.Kind] = [.failover, .switchover, .promote, .demote, .evict, .restore, .persist]
+        return options.declaresDurable && options.store(ofNode: node) == .redis && options.persistence == .aofAlways
+            && !faults.contains { kinds.contains($0.kind) && $0.nodes.contains(node) }
     }
 }

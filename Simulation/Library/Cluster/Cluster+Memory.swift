@@ -39,7 +39,7 @@ extension Cluster {
     /// of the connection's last probe.
     func showsEviction(to connection: Connection) -> Bool {
         let node = connection.node
-        return options.toleratesAmnesia && nodes[node].evictionPolicy != nil && connection.evictions != nil
+        return options.toleratesAmnesia && nodes[node].store == .redis
             && connection.evictions != nodes[node].visibleEvictions
     }
 

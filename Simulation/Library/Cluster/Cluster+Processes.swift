@@ -43,8 +43,8 @@ extension Cluster {
         nodes[node].wasPromoted = false
         nodes[node].evictions = 0
         nodes[node].primarySince = kind == .failover ? nil : nodes[node].clock.reading(at: timeline.now)
-        // Clients cannot tell whether Redis has kept everything.
-        if nodes[node].store == .redis { timeline.record(.dataLost(node: node, .restart)) }
+        // Clients cannot tell whether Redis has kept everything, unless it is durable.
+        if nodes[node].store == .redis, !nodes[node].isDurable { timeline.record(.dataLost(node: node, .restart)) }
         loseKeys(node, isSeen: true, timeline: &timeline) { [options] state, time in
             switch state.memory(losingPower: kind == .powerOff, snapshotPeriod: options.snapshotPeriod) {
             case .nothing: state.change(at: time) { $0.forgetAll() }

@@ -42,13 +42,14 @@ struct Cluster: Sendable {
             node.store = options.store(ofNode: index)
             // The other stores keep every write, and know no scripts.
             node.persistence = node.store == .redis ? options.persistence : .aofAlways
+            node.isDurable = schedule.isDurable(node: index)
             node.stored.hasScripts = node.store == .redis
             node.stored.hasQueues = node.store == .redis
             node.syncPhase = schedule.syncPhase(ofNode: index)
             node.memoryRandom = Randomness(seed: schedule.seed, purpose: .node, index: index)
             node.evictionPolicy = schedule.faults.filter { $0.kind == .evict && $0.nodes.contains(index) }
                 .map(\.evictionPolicy).first { $0 != .noEviction }
-            // As after `redlock init`, so that a run does not begin with a quarantine.
+            // As after `redlock init --never-used`, so that a run does not begin with a quarantine.
             let serverInfo = node.serverInfo(as: index, at: 0)
             node.stored.marker = DataLossMarker(for: serverInfo, random: 1, cause: .declaredEmpty).description
             nodes.append(node)

@@ -27,6 +27,8 @@ package struct SimulatedNode: Sendable {
     /// How the node persists its keys now, and how it did when it last stopped.
     var persistence = SimulationOptions.Persistence.aofAlways
     var persistenceAtStop = SimulationOptions.Persistence.aofAlways
+    /// See ``FaultSchedule/isDurable(node:)``.
+    var isDurable = false
     /// When the log that was switched on last is completely written; may be in the future.
     var logReadyAt = -Clock.never
     /// When its log was switched off. Later writes are not in it.

@@ -35,8 +35,9 @@ package struct Expectation: Sendable {
 
     init(_ text: String) throws {
         self.text = text
-        // Files of version 0.1 may name the oracle `veto`, which checked a part of the quarantine.
-        let text = text.replacing("veto", with: "quarantine")
+        // Files of version 0.1 may name the oracle `veto`, which checked a part of the quarantine. Those of 0.2
+        // may name `same-ttl`, a case of the assumption that the holder reclaims in time.
+        let text = text.replacing("veto", with: "quarantine").replacing("same-ttl", with: Assumption.reclaim.rawValue)
         let word = text.prefix { $0 != " " }
         let value = SettingValue(name: "--expect \(word)", text: String(text.dropFirst(word.count + 1)))
         switch word {

@@ -167,7 +167,7 @@ extension RunDescription {
         let work = try value("work", default: hasLoad ? "1m" : "0s").timeRange(or: ["forever": 0]).upperBound
         let requests = try 5 * value("rate", default: "1/s").interval()
         let aftermath =
-            max(options.ttl + max(options.usualQuarantine, SimulationOptions.automaticQuarantine(ttl: 0)), work) + 4
+            max(options.ttl + max(options.usualQuarantine, SimulationOptions.defaultQuarantine), work) + 4
             * Format.second
         let times = try faults.map { try $0.timeNeeded() } + steps.map { try $0.time() }
         let needed = max(times.reduce(0, max) + aftermath, requests)
@@ -186,7 +186,7 @@ extension RunDescription {
         }
         guard options.ttl >= options.shortestRequest else { throw UsageError("etcd needs a --ttl of at least 5s") }
         if options.lock == .textbook {
-            let protections = ["quarantine", "clock-watch", "fencing"].filter { settings[$0] != "off" }
+            let protections = ["quarantine", "durable", "clock-watch", "fencing"].filter { settings[$0] != "off" }
             try refuse(
                 protections + ["profile", "mutant"],
                 because: "the textbook lock does not support it; use --lock swift-redlock")

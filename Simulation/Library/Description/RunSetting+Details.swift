@@ -12,6 +12,7 @@ extension RunSetting {
         RunSetting("snapshot-period", for: \.snapshotPeriod, as: .time(atLeast: 1_000)).refining("persistence"),
         RunSetting("aligned-syncs", for: \.alignsSyncs, as: .onOff),
         RunSetting("log-time", for: \.logTime, as: .time()),
+        RunSetting("durable", for: \.declaresDurable, as: .onOff),
         RunSetting("replicas", for: \.replicas, as: .word),
         RunSetting("denies-subscriptions", for: \.deniesSubscriptions, as: .onOff),
         RunSetting("lying-queues", for: \.lyingQueues, as: .number(in: 0...15)),

@@ -103,7 +103,7 @@ extension RunSetting {
                 or: ["off": 0, "auto": SimulationOptions.automatic])
         ).forUsers(
             "TIME", default: "auto",
-            help: "pause after a node has lost data: a time, off, or auto for 36s to 66s, depending on the TTL"),
+            help: "pause after a node has lost data: a time, off, or auto for 36s"),
         RunSetting("fencing", as: .onOff, get: { $0.fencedClients > 0 }) { options, isOn in
             options.fencedClients = isOn ? options.clients : 0
         }.forUsers("on|off", default: "off", help: "the protected resource checks fencing tokens"),

@@ -64,9 +64,9 @@ package struct Curve: Sendable {
 
 extension Curve {
     package static let all = [
-        // With the automatic quarantine, requests fail after a restart of any length.
-        Curve(name: "Restart (quarantine 3 s)", unit: "s", sizes: outages, limit: 4) {
-            ["quarantine 3s\n" + requests(during: "restart node 1", seconds: $0)]
+        // On a server that is not declared durable, requests fail after a restart of any length.
+        Curve(name: "Restart (durable)", unit: "s", sizes: outages, limit: 4) {
+            ["persistence aof-always\ndurable on\n" + requests(during: "restart node 1", seconds: $0)]
         },
         Curve(name: "Stall", unit: "s", sizes: outages, limit: 5) { [requests(during: "pause node 1", seconds: $0)] },
         Curve(

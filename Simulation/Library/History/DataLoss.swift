@@ -87,14 +87,11 @@ enum Standing: Sendable {
 
 extension RunState {
     /// Clients measure the quarantine by their own clocks and by that of the node, so this takes the fastest of them.
-    ///
-    /// - Parameter ttl: The TTL that the client asks for; by default, that of its latest attempt.
-    func standing(of node: Int, for client: Int, ttl: Int64? = nil, at moment: Int64) -> Standing {
+    func standing(of node: Int, for client: Int, at moment: Int64) -> Standing {
         guard options.toleratesAmnesia, let loss = nodes[node].dataLoss, !loss.isHidden[client] else { return .trusted }
         guard loss.noticedAt <= moment else { return .quarantined }
         let fastest = Clock(
             reading: nodes[node].clockGain(since: loss.noticedAt), rate: loss.fastestRate, at: loss.noticedAt)
-        let length = options.quarantine(of: client, ttl: ttl ?? clients[client].ttl)
-        return fastest.reading(at: moment) < length ? .quarantined : .trusted
+        return fastest.reading(at: moment) < options.quarantine(of: client) ? .quarantined : .trusted
     }
 }

@@ -2,10 +2,8 @@ import RedlockCore
 
 /// The state of a client process, as reconstructed from the history of the run.
 struct ObservedClient: Sendable {
-    let shortestQuarantine: Nanoseconds
+    let quarantine: Nanoseconds
     let driftPartsPerMillion: Int64
-    /// The TTL of its latest attempt, which determines its quarantine.
-    var ttl: Int64
     var isDown = false
     var pauses = 0
     var isShuttingDown = false
@@ -20,9 +18,8 @@ struct ObservedClient: Sendable {
     private(set) var lists: [NodeSet] = []
 
     init(_ index: Int, options: SimulationOptions) {
-        shortestQuarantine = Nanoseconds(options.quarantine(of: index, ttl: 0))
+        quarantine = Nanoseconds(options.quarantine(of: index))
         driftPartsPerMillion = options.drift(of: index)
-        ttl = options.ttl(of: index)
     }
 
     var isRunning: Bool { pauses == 0 && !isDown }

@@ -33,9 +33,10 @@ struct ObservedConnection: Sendable {
         let record = serverInfo.ownMarker
         let age = record.map { (serverInfo.clock ?? .zero) - $0.noticedAt } ?? .zero
         let hasChanged = markerID != nil && markerID != record?.id
-        let length = client.shortestQuarantine
+        let length = client.quarantine
         quarantinedUntil = max(quarantinedUntil, client.time(at: now) + (hasChanged ? length : length - age))
-        mayReclaimUntil = max(mayReclaimUntil, client.time(at: now) + length - age)
+        let shared = record?.cause == .durableRestart ? min(length, .seconds(3)) : length
+        mayReclaimUntil = max(mayReclaimUntil, client.time(at: now) + shared - age)
         if age.count <= options.longestQuarantine || hasChanged {
             mayWaitUntil = now + options.longestQuarantine
         }

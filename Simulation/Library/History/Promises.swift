@@ -120,7 +120,7 @@ extension RunState {
         guard command.isGranted else { return update }
 
         let start = byDeposed ? lastConfirmedTime(of: attempt.client, onDeposed: node) : time(of: attempt.client)
-        let length = min(ttl, Nanoseconds(options.reliance(of: attempt.client, ttl: attempt.ttl)))
+        let length = min(ttl, Nanoseconds(options.reliance(of: attempt.client)))
         let end = start + (length - clients[attempt.client].drift(of: length))
         if end >= update.promise.until {
             update.promise.until = end
@@ -134,7 +134,7 @@ extension RunState {
         }
         if command.isAcquire {
             update.promise.standing =
-                byDeposed ? .trusted : standing(of: node, for: attempt.client, ttl: attempt.ttl, at: now)
+                byDeposed ? .trusted : standing(of: node, for: attempt.client, at: now)
         }
         update.doubleGrants = others.filter { self[attempt: $0].excludes(attempt) }.map {
             DoubleGrant(
@@ -180,7 +180,7 @@ extension RunState {
     func missingKey(of lease: ObservedLease, on node: Int, for competitor: Int, at moment: Int64) -> MissingKey {
         let promise = evidence == .probes ? presumedPromise(to: lease, on: node) : promises[lease.attempt, on: node]
         return missingKey(
-            promise, holder: lease.client, lease: lease.id, on: node, for: competitor, ttl: clients[competitor].ttl,
+            promise, holder: lease.client, lease: lease.id, on: node, for: competitor,
             at: moment)
     }
 
@@ -188,11 +188,11 @@ extension RunState {
         let attempt = self[attempt: number]
         return missingKey(
             promises[number, on: node], holder: attempt.client, lease: attempt.lease, on: node, for: competitor.client,
-            ttl: competitor.ttl, at: now)
+            at: now)
     }
 
     private func missingKey(
-        _ promise: Promise, holder: Int, lease: Int?, on node: Int, for competitor: Int, ttl: Int64, at moment: Int64
+        _ promise: Promise, holder: Int, lease: Int?, on node: Int, for competitor: Int, at moment: Int64
     ) -> MissingKey {
         let time = clients[holder].time(at: moment)
         return MissingKey(
@@ -200,14 +200,14 @@ extension RunState {
             timeLeft: promise.lasts(until: time) ? (promise.until - time).count : 0,
             hasExpired: nodes[node].highestReading(during: min(promise.madeAt, moment)...moment) >= promise.expiresAt,
             grantedAt: lease.map { leases[$0].grantedAt } ?? Clock.never, dataLoss: nodes[node].dataLoss,
-            standing: standing(of: node, for: competitor, ttl: ttl, at: moment),
-            quarantine: options.quarantine(of: competitor, ttl: ttl))
+            standing: standing(of: node, for: competitor, at: moment),
+            quarantine: options.quarantine(of: competitor))
     }
 
     /// A live run does not show votes. So any node may have voted in the lease's last round, and only a loss after the
     /// start of that round can have taken the key.
     private func presumedPromise(to lease: ObservedLease, on node: Int) -> Promise {
-        let length = min(options.ttl, options.reliance(of: lease.client, ttl: options.ttl))
+        let length = min(options.ttl, options.reliance(of: lease.client))
         let roundStart = max(lease.start, min(lease.end - length, lease.renewedAt)) - evidence.delay
         var promise = Promise(until: lease.validUntil, madeAt: roundStart, length: length)
         if let loss = nodes[node].dataLoss, loss.at >= roundStart { promise.loss = (.restart, loss.at) }

@@ -121,7 +121,6 @@ extension RunState {
                     client: client, resource: options.representative(names[0]), names: names, mode: mode, ttl: ttl,
                     start: now, began: time(of: client)))
             promises.addAttempt()
-            clients[client].ttl = ttl
         // An operator's release takes the key away, but the holder still relies on it.
         case .sent(.verb(.release), let attempt, let client, let node)
         where attempt >= 0 && self[attempt: attempt].client == client:

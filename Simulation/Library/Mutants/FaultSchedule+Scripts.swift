@@ -171,6 +171,23 @@ extension FaultSchedule {
             """)
     }
 
+    /// The only node is declared durable. It comes back empty while the holder is cut off, and then restarts again.
+    mutating func exposeHolderOnDurableNode() {
+        become(
+            """
+            nodes 1
+            clients 2
+            persistence aof-always
+            durable on
+            duration 60s
+            at 0s client 1 acquires
+            at 1s client 2 acquires wait 80s
+            at 9s partition client 1
+            at 9.99s restart node 1 for 10ms without data
+            at 16s restart node 1 for 10ms
+            """)
+    }
+
     /// The only node evicts the key of a holder that is paused, and then has memory again.
     mutating func evictKeyOfPausedHolder() {
         become(

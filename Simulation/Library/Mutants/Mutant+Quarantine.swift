@@ -56,8 +56,12 @@ extension Mutant {
                 killedBy: [.lossNotice],
                 workload: { $0.pauseHolderThroughQuarantine() }),
             patched(
-                "quarantine-ignores-ttl", summary: "a request with a raised TTL has the shortest quarantine",
-                killedBy: twoHolders, workload: { $0.exposeHolder(withTTL: "48s") }),
+                "empty-disk-is-durable",
+                summary: "a server that is declared durable pauses briefly even without its marker",
+                killedBy: twoHolders, workload: { $0.exposeHolderOnDurableNode() }),
+            patched(
+                "restart-ends-quarantine", summary: "the brief pause of a durable server replaces a running quarantine",
+                killedBy: twoHolders, workload: { $0.exposeHolderOnDurableNode() }),
             patched(
                 "reliance-ignored", summary: "a holder relies on its whole TTL, however short the quarantine is",
                 killedBy: twoHolders, workload: { $0.exposeHolder(withTTL: "2m") }),

@@ -6,7 +6,9 @@ package enum Explanation {
     package static func setup(of schedule: FaultSchedule) -> [String] {
         let options = schedule.options
         let stores = NodeStore.allCases.filter(options.has).map {
-            $0 == .redis ? "redis with persistence \(options.persistence.rawValue)" : $0.rawValue
+            $0 == .redis
+                ? "redis with persistence \(options.persistence.rawValue)\(options.declaresDurable ? ", declared durable" : "")"
+                : $0.rawValue
         }
         let switches = [("clock watch", options.watchesClocks), ("fencing", options.fencedClients > 0)]
             .map { "\($0) \($1 ? "on" : "off")" }

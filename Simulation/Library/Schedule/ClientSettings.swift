@@ -46,7 +46,7 @@ extension SimulationOptions {
         settings.nodeTimeout = Nanoseconds(nodeTimeout(of: client))
         settings.connectTimeout = Nanoseconds(connectTimeout)
         settings.quarantines = toleratesAmnesia
-        settings.quarantineLength = fixedQuarantine(of: client).map { .fixed(Nanoseconds($0)) } ?? .automatic
+        settings.quarantineLength = fixedQuarantine(of: client).map { QuarantineLength(Nanoseconds($0)) } ?? .standard
         settings.watchesClocks = watchesClocks
         settings.driftPartsPerMillion = drift(of: client)
         settings.retryDelay = Nanoseconds(retryDelay)

@@ -26,6 +26,7 @@ extension FaultSchedule {
         options.drawFencing(&fencing)
         options.drawLimits(seed)
         if !hasDefaults, !hasLongTTL { options.drawClients(seed, profile: profile) }
+        options.drawQuarantine(seed, hasDefaults: hasDefaults, hasLongTTL: hasLongTTL)
         if profile == .modes { options.drawUses(seed) }
         if profile == .stores { options.drawStores(seed) }
         if profile == .restarts { options.drawRestarts(seed) }
@@ -42,7 +43,7 @@ extension FaultSchedule {
         if profile == .fencing { fence(as: FencingSimulation(seed: seed)) }
     }
 
-    /// How many of five consecutive seeds have the library's default settings.
+    /// How many of five consecutive seeds have the library's default settings, apart from some quarantines.
     private static let defaultSeedsOfFive: UInt64 = 3
     /// One of this many seeds has a TTL above the default, instead of drawn settings.
     private static let seedsForOneLongTTL: UInt64 = 15
@@ -263,7 +264,24 @@ extension SimulationOptions {
         quarantine = random.choose(profile == .restarts ? lengths : lengths + [0])
     }
 
-    /// Draws a TTL that is mostly longer than the automatic quarantine covers, and sometimes a longer quarantine.
+    /// Declares durable nodes in half of the runs that have them. Gives some runs a safe quarantine that covers less than
+    /// their TTL, and the clients of a long TTL different ones.
+    mutating func drawQuarantine(_ seed: UInt64, hasDefaults: Bool, hasLongTTL: Bool) {
+        var random = Randomness(seed: seed, purpose: .options, index: 7)
+        declaresDurable = persistence == .aofAlways && random.chance(perMille: 500)
+        guard hasDefaults || hasLongTTL else { return }
+        if random.chance(perMille: 250) {
+            quarantine = random.choose([8, 8, 12, random.within(8...36)]) * Format.second
+        }
+        guard hasLongTTL else { return }
+        clientSettings = (0..<clients).map { _ in
+            var settings = ClientSettings()
+            settings.ttl = random.choose([nil, 10 * Format.second, Settings.defaultTTL.count])
+            return settings
+        }
+    }
+
+    /// Draws a TTL that is longer than the default quarantine covers, and sometimes a longer quarantine.
     mutating func drawLongTTL(_ random: inout Randomness) {
         ttl = random.within(45...150) * Format.second
         if random.chance(perMille: 250) { quarantine = random.within(66...100) * Format.second }

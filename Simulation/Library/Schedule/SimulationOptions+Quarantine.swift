@@ -33,25 +33,29 @@ extension SimulationOptions {
 
     // The following formulas are the simulator's own, because the library's are under test.
 
-    /// For how long a node that has lost data grants the client no lock with this TTL.
-    func quarantine(of client: Int, ttl: Int64) -> Int64 {
-        toleratesAmnesia ? fixedQuarantine(of: client) ?? Self.automaticQuarantine(ttl: ttl) : 0
+    static let defaultQuarantine = milliseconds(36_000)
+    /// The shortest quarantine under which a second holder is never excused.
+    static let shortestSafeQuarantine = milliseconds(8_000)
+
+    /// For how long a node that has lost data grants the client no lock.
+    func quarantine(of client: Int) -> Int64 {
+        toleratesAmnesia ? fixedQuarantine(of: client) ?? Self.defaultQuarantine : 0
     }
 
-    static func automaticQuarantine(ttl: Int64) -> Int64 {
-        let covered = min(max(ttl, 30 * Format.second), 60 * Format.second)
-        return (Nanoseconds(covered + covered / 100).secondsRoundedUp + 5) * Format.second
+    /// For how long after a grant or a renewal the client may rely on a lease.
+    func reliance(of client: Int) -> Int64 {
+        let length = quarantine(of: client)
+        return length < Self.shortestSafeQuarantine ? Clock.never : (length - 5 * Format.second) * 100 / 101
     }
 
-    /// For how long after a grant or a renewal the client may rely on a lease that it acquired with this TTL.
-    func reliance(of client: Int, ttl: Int64) -> Int64 {
-        let length = quarantine(of: client, ttl: ttl)
-        guard length >= Self.automaticQuarantine(ttl: ttl) else { return Clock.never }
-        return (length - 5 * Format.second) / 101 * 100
+    /// The time within which the client must decide an attempt.
+    func attemptLimit(of client: Int) -> Int64 {
+        let length = quarantine(of: client)
+        return length < Self.shortestSafeQuarantine ? length : max(length - 33 * Format.second, 3 * Format.second)
     }
 
     /// The quarantine of a client that has the run's own settings.
-    var usualQuarantine: Int64 { quarantine(of: clientSettings.count, ttl: ttl) }
+    var usualQuarantine: Int64 { quarantine(of: clientSettings.count) }
 
     /// The longest that a quarantine may last, with a margin for any drift that a client allows for.
     var longestQuarantine: Int64 {

@@ -83,6 +83,8 @@ package struct SimulationOptions: Hashable, Sendable {
 
     /// A fixed length, zero for none, or ``automatic``.
     package var quarantine = automatic
+    /// Whether the URLs of the Redis nodes have `durable=true`; see ``FaultSchedule/isDurable(node:)``.
+    package var declaresDurable = false
     /// How many clients, starting with the first, run jobs, and so wait until a quarantine ends.
     package var jobClients = 0
     package var replicas = Replicas.following

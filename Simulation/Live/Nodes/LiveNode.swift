@@ -312,10 +312,12 @@ final class LiveNode: @unchecked Sendable {
     }
 
     /// The URL for a client of the node, through a proxy on this port.
-    func url(through port: UInt16, usesTLS: Bool) -> String {
+    func url(through port: UInt16, usesTLS: Bool, isDurable: Bool = false) -> String {
         if let store = server as? LiveStore { return store.url(through: port) }
         // A schedule may set the client's clock to a time before the certificate's.
-        return usesTLS ? "rediss://127.0.0.1:\(port)?accept-any-certificate=unsafe" : "redis://127.0.0.1:\(port)"
+        let options = (usesTLS ? ["accept-any-certificate=unsafe"] : []) + (isDurable ? ["durable=true"] : [])
+        let query = options.isEmpty ? "" : "?" + options.joined(separator: "&")
+        return "\(usesTLS ? "rediss" : "redis")://127.0.0.1:\(port)\(query)"
     }
 
     var isRedis: Bool { !(server is LiveStore) }

@@ -90,6 +90,8 @@ extension LiveRun {
         var random = Randomness(seed: schedule.seed, purpose: .network, index: 10_000)
         let server = setup.usesTLS ? try LocalTLS(in: folder).server : nil
         let certificate = server.map { ProxyCertificate(certificate: $0.certificate, key: $0.key) }
+        // Other libraries do not know this option.
+        let isDurable = options.declaresDurable && options.lock == .library
         for index in 0..<options.clients {
             let proxy = try startProxy(of: index, certificate: certificate, using: &random)
             let clock = schedule.needsClockShim ? try ClockControl(path: "\(folder)/client\(index)") : nil
@@ -100,7 +102,9 @@ extension LiveRun {
             }
             let client = LiveClient(
                 index: index, setup: setup, proxy: proxy,
-                urls: nodes.indices.map { nodes[$0].url(through: proxy.ports[$0], usesTLS: setup.usesTLS) },
+                urls: nodes.indices.map {
+                    nodes[$0].url(through: proxy.ports[$0], usesTLS: setup.usesTLS, isDurable: isDurable)
+                },
                 clock: clock,
                 description: description,
                 view: index < options.views.count ? options.views[index] : Array(0..<options.nodes),

@@ -24,7 +24,8 @@ extension RunDescription {
 
     /// The settings that an adapter cannot pass on to its library.
     package static let librarySettings = [
-        "lock", "quarantine", "fencing", "clock-watch", "drift-factor", "node-timeout", "connect-timeout", "quorum",
+        "lock", "quarantine", "durable", "fencing", "clock-watch", "drift-factor", "node-timeout", "connect-timeout",
+        "quorum",
         "retry-delay",
     ]
 

@@ -9,25 +9,26 @@ extension Redlock {
         /// The time after which a lock expires if its holder dies, unless a call passes its own `ttl`. Default 30 s;
         /// 10 ms (on etcd 5 s) to 24 hours.
         ///
-        /// A holder survives an outage of the nodes that lasts up to 0.9 × TTL - 6 s. Long work does not need a long
-        /// TTL, because the lock is renewed.
+        /// Long work does not need a long TTL, because the lock is renewed. With the defaults, a holder survives an
+        /// outage of about 20 s. To survive a longer one, raise both the TTL and the ``quarantine``.
         public var ttl = Duration(Settings.defaultTTL)
 
-        /// The time for which a node grants no new locks after a possible data loss. Default: 36 s, and up to 66 s for
-        /// a call with a TTL above 30 s.
+        /// The time for which a node grants no new locks after a possible data loss. Default 36 s. All clients of the
+        /// nodes need the same value.
         ///
-        /// The quarantine outlasts every lease that the node may have lost, provided that the clients of a lock use the
-        /// same TTL, or at most 30 s. It begins when the first client detects a restart, a failover, a `FLUSHALL`, an
-        /// eviction, or a new server that was not initialized. That client records the time under the key
-        /// `redlock:node` (after the ``keyPrefix``). Holders restore their keys meanwhile, and keep working.
+        /// The quarantine begins when the first client detects a restart, a failover, a `FLUSHALL`, an eviction, or a new
+        /// server. That client records the time under the key `redlock:node` (after the ``keyPrefix``). Holders restore
+        /// their keys meanwhile, and keep working. After a restart of a Redis whose URL has `?durable=true`, the
+        /// quarantine lasts 3 s.
         ///
-        /// If too few other nodes remain, calls throw `unavailable`. Jobs, leaders, and a client that has not yet had a
-        /// grant wait for the end of the quarantine instead.
+        /// If too few other nodes remain, calls throw `unavailable`, with ``RedlockError/retryAfter``. Jobs and leaders
+        /// wait for the end instead. So does one call at a time, if the client has had no grant yet and the quarantine
+        /// began after the client's start.
         ///
-        /// A lease is valid for at most as long as the quarantine covers, from its last grant or renewal: by default
-        /// 60 s, or the TTL of its acquisition if that is shorter, but at least 30 s.
+        /// Whatever its TTL, a lease is valid for at most (quarantine - 5 s) / 1.01 after its last grant or renewal, so
+        /// that it ends before the quarantine does. docs/quarantine.md has the choices and their risks.
         ///
-        /// An attempt to acquire a lock fails if it takes 3 s, or as long as a quarantine that you have set.
+        /// An attempt to acquire a lock fails if it takes 3 s, plus the time by which the quarantine exceeds 36 s.
         public var quarantine = Quarantine.automatic
 
         /// Whether this client watches the wall clocks of the nodes and of this machine. Default true.
@@ -143,6 +144,9 @@ extension Redlock {
 
         /// Whether the client only reads locks. Such a client must not write anything to a node when it connects.
         package var isReadOnly = false
+
+        /// Whether every request waits until a quarantine ends, as a job does. The `redlock` command sets this.
+        package var waitsOutQuarantine = false
 
         /// Whether warnings are written to standard error until somebody reads the events.
         package var logsWarnings = true

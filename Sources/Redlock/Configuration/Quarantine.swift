@@ -1,42 +1,51 @@
-internal import RedlockCore
+package import RedlockCore
 
 extension Redlock.Configuration {
     /// The time for which a node grants no new locks after a possible data loss; see ``quarantine``.
     public enum Quarantine: Hashable, Sendable {
-        /// A quarantine that outlasts every lost lease: 36 s. For a call with a TTL above 30 s, it is that TTL plus 6
-        /// s, and at most 66 s.
+        /// The default of 36 s, which covers the default TTL.
         case automatic
-        /// One duration for all TTLs: 1 s to 25 hours.
+        /// Another duration: 1 s to 25 hours.
         ///
-        /// With less than the automatic duration, a holder that is paused or cut off while a node loses its key can be
-        /// overlapped. With more, a holder with a TTL above 60 s survives a longer outage. Any fixed duration also
-        /// replaces the limit of 3 s for an attempt, and turns off the check in ``Redlock/Lease/detach()``.
+        /// From 8 s up, every duration is safe. A shorter one shortens the pause, and also the outage that a holder
+        /// survives. Below 8 s, another client can acquire the lock of a holder that is paused or cut off while a node
+        /// loses its key.
         case fixed(Duration)
         /// No quarantine. A node that restarts without its data, or a promoted replica, can then grant locks that other
-        /// clients still hold. Use this setting in tests, or if the nodes never lose data and never fail over.
+        /// clients still hold. Use this setting only in tests.
         case off
     }
 
     package static let quarantineLimits: ClosedRange<Duration> = .seconds(1) ... .seconds(25 * 3_600)
 
     var quarantineLength: QuarantineLength {
-        if case .fixed(let length) = quarantine { .fixed(Nanoseconds(length)) } else { .automatic }
+        if case .fixed(let length) = quarantine { QuarantineLength(Nanoseconds(length)) } else { .standard }
     }
 }
 
 extension Quarantine {
-    /// The reason for the quarantine as text.
+    /// Where the choices and their risks are. Messages offer no way around the quarantine themselves.
+    package static let pointer = "see `redlock help quarantine` or docs/quarantine.md"
+
+    /// The reason for the quarantine, and what avoids the wait next time.
     var message: String {
         switch reason {
+        case .dataLoss(.firstUse): "\(cause); `redlock init` waits for this in advance"
+        case .eviction: "\(cause); if that recurs, give it more memory, or move the locks to a server of their own"
+        default: cause
+        }
+    }
+
+    /// The reason for the quarantine as text.
+    package var cause: String {
+        switch reason {
         case .dataLoss(.firstUse), .dataLoss(.declaredEmpty):
-            "the server or the key prefix is new, or has lost all its data. If no client has ever used it, run "
-                + "`redlock init` with the same key prefix to skip this wait. For development, set `quarantine: .off` or "
-                + "`--quarantine off`"
+            "the server or the key prefix is new, or has lost all its data"
+        case .dataLoss(.durableRestart): "the server has restarted, and holders are checking their locks"
         case .dataLoss(.lostData): "the server may have lost locks in a restart, a failover or a flush"
         case .dataLoss(.restored): "the server was marked as restored from a backup"
         case .eviction:
-            "the server may have lost locks, and has evicted keys because its memory was full. If that recurs, give it "
-                + "more memory, or move the locks to a server of their own"
+            "the server may have lost locks, and has evicted keys because its memory was full"
         case .clockJumped(let gain):
             "its clock jumped forward by \(gain.millisecondsRoundedUp) ms, so its locks may have expired early"
         }

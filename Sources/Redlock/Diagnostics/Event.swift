@@ -112,7 +112,7 @@ extension Redlock {
         package var expiresIn: Duration?
         /// The time until the next attempt. Zero or more.
         package var retryIn: Duration?
-        /// The node's remaining quarantine time for the client's TTL. Zero or more.
+        /// The node's remaining quarantine time. Zero or more.
         package var quarantineEndsIn: Duration?
         /// How long this process was stopped, starved of CPU or suspended: 50 ms or more. Nil unless that explains the
         /// event.

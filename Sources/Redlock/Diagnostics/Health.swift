@@ -10,8 +10,7 @@ extension Redlock {
         public let voting: Int
         /// The number of votes that a lock needs: more than half of the nodes.
         public let quorum: Int
-        /// The number of voting nodes that can fail without losing the quorum. Jobs are an exception: shortly after a
-        /// node has lost data, a job's lock may need the votes of all nodes.
+        /// The number of voting nodes that can fail without losing the quorum.
         public let spare: Int
         /// Whether the voting nodes can grant a lock. A node whose quarantine is about to end counts as voting, because
         /// requests wait for it.
@@ -47,6 +46,15 @@ extension Redlock {
             var count = 0
             for driver in drivers { count += await driver.health().commands }
             return count
+        }
+    }
+
+    /// The failures that an attempt would meet now, in the partition that is in quarantine for longest. Sends nothing.
+    var expectedVotes: [NodeVote] {
+        get async {
+            var all: [[NodeVote]] = []
+            for driver in drivers { all.append(driver.votes(await driver.health().votes)) }
+            return all.max { $0.quarantineLeft ?? .zero < $1.quarantineLeft ?? .zero } ?? []
         }
     }
 

@@ -90,7 +90,17 @@ extension [Redlock.NodeVote] {
         let groups = Dictionary(grouping: failures, by: \.text).map { reason, votes in
             "\(votes.map(\.node).joined(separator: ", ")): \(reason)"
         }
-        return groups.isEmpty ? "" : " (\(groups.sorted().joined(separator: "; ")))"
+        let pointer = contains { $0.kind == .quarantined } ? [Quarantine.pointer] : []
+        return groups.isEmpty ? "" : " (\((groups.sorted() + pointer).joined(separator: "; ")))"
+    }
+
+    /// The time until enough nodes for a quorum have left their quarantine; nil if the quarantine is not what prevents a
+    /// quorum.
+    package var quarantineLeft: Duration? {
+        let usable = count { [.granted, .fencingTokenTooLow, .heldByAnother, .pending].contains($0.kind) }
+        let missing = Rules.quorum(of: count) - usable
+        let times = compactMap(\.quarantineEndsIn).sorted()
+        return missing > 0 ? times.dropFirst(missing - 1).first : nil
     }
 }
 

@@ -24,7 +24,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         /// ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` for the same resource. Waiting would
         /// deadlock.
         public static let alreadyHeld = Code(rawValue: "alreadyHeld")
-        /// No quorum of nodes was available before the wait timed out.
+        /// No quorum of nodes was available before the wait timed out. See ``RedlockError/retryAfter``.
         public static let unavailable = Code(rawValue: "unavailable")
         /// Too many nodes reject this client's user, password, permissions, database or TLS settings. Calls fail at
         /// once if the settings have never worked, and otherwise after 30 s. Exception: calls keep waiting if the
@@ -97,6 +97,9 @@ public struct RedlockError: Error, Hashable, Sendable {
     public var resource: Redlock.Resource? { parts.resource }
     /// The vote of each node; empty if no node was asked.
     public var votes: [Redlock.NodeVote] { parts.votes }
+    /// The time after which a retry can succeed, if the error is `unavailable` because nodes are in quarantine. Use it
+    /// for a `Retry-After` header. Nil for other errors, and if nodes are down, because nobody knows for how long.
+    public var retryAfter: Duration? { code == .unavailable ? votes.quarantineLeft : nil }
     /// The outcome of the body that ran under the lock. The value is `success` if the body returned. Otherwise it holds
     /// the body's error, which may come from a nested lock. Nil if the body did not start. `==` ignores this property.
     ///

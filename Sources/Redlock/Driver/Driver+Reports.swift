@@ -161,8 +161,8 @@ extension Driver {
             event = about(.nodeResponsive, node: node)
         case .quarantined(let node, let quarantine):
             event = about(.nodeQuarantined, node: node)
-            event?.quarantineEndsIn = until(quarantine.since + quarantineLength)
-            event?.reason = quarantine.message
+            event?.quarantineEndsIn = until(quarantine.until)
+            event?.reason = "\(quarantine.message); \(Quarantine.pointer)"
         case .sameServer(let node, let first):
             event = about(.sameServer, node: node)
             event?.reason =

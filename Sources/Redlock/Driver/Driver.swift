@@ -20,8 +20,6 @@ final class Driver: @unchecked Sendable {
     private let inbox: Locked<Inbox>
     /// The node names, as shown in errors and events.
     let nodes: [String]
-    /// The quarantine for the client's TTL, for events.
-    let quarantineLength: Nanoseconds
     private let transport: any Transport
     private var engine: Engine
     private var wallClock: WallClockBesideBoot
@@ -63,14 +61,8 @@ final class Driver: @unchecked Sendable {
 
     /// Creates a driver, without starting its event loop or connecting.
     ///
-    /// - Parameters:
-    ///   - nodes: The node names for errors and events, in the same order as the transport's nodes.
-    ///   - ttl: The TTL of calls that pass none.
-    init(
-        _ transport: any Transport, nodes: [String], loop: EventLoop, policy: Policy, ttl: Nanoseconds,
-        observers: Observers
-    ) {
-        quarantineLength = policy.quarantine.forTTL(ttl)
+    /// - Parameter nodes: The node names for errors and events, in the same order as the transport's nodes.
+    init(_ transport: any Transport, nodes: [String], loop: EventLoop, policy: Policy, observers: Observers) {
         self.transport = transport
         self.nodes = nodes
         inbox = Locked(Inbox(nodes: nodes.count, gatheringTime: loop.time.timing.gatheringTime))

@@ -9,10 +9,9 @@ package struct TicketCheck {
     private let resource: Resource
     private let key: [UInt8]
 
-    /// Returns nil if the quarantine covers the TTL, or if the user has set the quarantine.
+    /// Returns nil if the quarantine covers the TTL, or is too short to cover any.
     package init?(_ resource: Resource, ttl: Duration, of redlock: Redlock) {
-        guard redlock.configuration.quarantine == .automatic, Nanoseconds(ttl) > QuarantineLength.longestCoveredTTL
-        else { return nil }
+        guard Nanoseconds(ttl) > redlock.configuration.settings.reliance else { return nil }
         self.redlock = redlock
         self.resource = resource
         key = redlock.configuration.keyPrefixBytes + resource.bytes
@@ -76,9 +75,10 @@ package struct TicketCheck {
             case .pending(let reason), .never(let reason): "\(node): \(reason)"
             }
         }
+        let covered = Duration(redlock.configuration.settings.reliance).components.seconds
         return RedlockError(
             code,
-            "a ticket with a ttl above 60 s needs nodes that keep its key (\(reasons.joined(separator: "; "))). "
+            "a ticket with a ttl above \(covered) s outlasts the quarantine, so it needs nodes that keep its key (\(reasons.joined(separator: "; "))). "
                 + "\(advice), or hold the lock in a running process, with `redlock run` or `withLock`",
             resource: resource)
     }

@@ -53,8 +53,8 @@ extension Redlock {
     ///   - isolation: The caller's actor. Keep the default.
     ///   - operation: The code that acquires locks.
     /// - Returns: The value that `operation` returned.
-    /// - Throws: ``RedlockError`` with the code `unavailable` if the limit has ended a wait. Otherwise the error of
-    ///   `operation`.
+    /// - Throws: ``RedlockError`` with the code `unavailable` if the limit has ended a wait; during a quarantine, it
+    ///   has ``RedlockError/retryAfter``. Otherwise the error of `operation`.
     public func withWaitsEnding<Value>(
         after limit: Duration, isolation: isolated (any Actor)? = #isolation, _ operation: () async throws -> Value
     ) async throws -> Value {
@@ -65,7 +65,8 @@ extension Redlock {
         do {
             return try await scope.run(operation, isolation: isolation)
         } catch is CancellationError where scope.hasInterrupted && !Task.isCancelled {
-            throw RedlockError(.unavailable, "the wait for a lock exceeded the limit of \(limit.argument)")
+            throw RedlockError(
+                .unavailable, "the wait for a lock exceeded the limit of \(limit.argument)", votes: await expectedVotes)
         }
     }
 }

@@ -26,7 +26,7 @@ struct DoctorArguments: Sendable {
         _ = try arguments.words(atMost: 0)
         let clients = try NodeOptions.configuration(arguments)
         // Ignore an invalid node list here and report it later, so that errors in the other options are reported first.
-        let stores = try? NodeOptions.addresses(arguments).map(\.store.capabilities)
+        let stores = try? NodeOptions.nodes(arguments).addresses.map(\.store.capabilities)
         var expected = Expectations()
         expected.ttl = Nanoseconds(clients.ttl)
         expected.policy = Policy(clients.settings, stores: stores ?? [.redis])

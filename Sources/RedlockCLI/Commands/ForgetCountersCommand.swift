@@ -45,7 +45,7 @@ enum ForgetCountersCommand {
         removal.keySpaces = try NodeOptions.keySpaces(arguments)
         removal.isDry = arguments.has("dry-run")
         removal.rate = try arguments.number("rate", rateLimits, otherwise: removal.rate)
-        let addresses = try NodeOptions.addresses(arguments)
+        let addresses = try NodeOptions.nodes(arguments).addresses
         let asJSON = arguments.has("json")
         var isComplete = true
         for address in addresses {

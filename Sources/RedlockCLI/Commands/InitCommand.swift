@@ -6,34 +6,41 @@ import RedlockIO
 import RedlockSQL
 #endif
 
-/// `redlock init`: prepares new nodes, so that they grant locks at once.
+/// `redlock init`: prepares the nodes, and waits until they grant locks.
 enum InitCommand {
     static let subcommand = Subcommand(
-        "init", summary: "initializes new nodes so that they grant locks immediately",
-        options: NodeOptions.options + [.init("dry-run", help: "change nothing; print the SQL for a new table")],
+        "init", summary: "prepares the nodes, and waits until they grant locks",
+        options: [
+            Option("never-used", help: "skip the quarantine of new nodes; never use this in a start script"),
+            Option("dry-run", help: "change nothing; print the SQL for a new table"),
+        ] + NodeOptions.options + [ClientOptions.quarantine].under(NodeOptions.heading),
         notes: """
-            Marks the nodes as new for one key prefix, so that they skip the quarantine,
-            and waiting clients go on. Refuses if any node has been used or has evicted
-            keys, or a client has noticed a loss of data. Never run this after data loss.
-            On SQL servers, also creates the table, migrates an older one with all its
-            rows, or safely repairs one that was emptied.
-            exit: 0 done, 69 a node is in use or was not initialized, 64 wrong arguments
+            Safe at any time. If a node is new or may have lost locks, begins its quarantine
+            for one key prefix, and waits for the end. On SQL servers, also creates the
+            table, migrates an older one with all its rows, or repairs one that was emptied.
+            --never-used is for servers on which no client has ever had a lock. After a loss
+            of data, it lets a second client acquire a lock that is still held.
+            exit: 0 a quorum and all tables are ready, 69 they are not, 64 wrong arguments
             example: redlock init --node redis://a --node redis://b --node redis://c
             """,
         run: { try await run($0) })
 
+    @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         _ = try arguments.words(atMost: 0)
-        let addresses = try NodeOptions.addresses(arguments)
-        let keySpaces = try NodeOptions.keySpaces(arguments)
+        let nodes = try NodeOptions.nodes(arguments)
+        let configuration = try NodeOptions.configuration(arguments)
         guard !arguments.has("dry-run") else {
-            for address in addresses { Console.say(plan(for: address)) }
+            for address in nodes.addresses { Console.say(plan(for: address)) }
             return 0
         }
-        let result = await Task.detached { Initialization(addresses, keySpaces: keySpaces) }.value
-        for note in result.notes { Console.say(note) }
-        for problem in result.problems { Console.complain("redlock: \(problem)") }
-        return result.problems.isEmpty ? 0 : ExitCode.unavailable
+        var initialization = Initialization(nodes.addresses, lists: nodes.lists, configuration: configuration)
+        await initialization.run(neverUsed: arguments.has("never-used")) { Console.say($0) }
+        for problem in initialization.problems { Console.complain("redlock: \(problem)") }
+        guard initialization.isReady else { return ExitCode.unavailable }
+        Console.say(
+            "\(initialization.problems.isEmpty ? "the nodes are" : "a quorum of the nodes is") ready to grant locks")
+        return 0
     }
 
     /// Returns the SQL that creates the node's table, or a comment if the node needs none.
@@ -46,17 +53,5 @@ enum InitCommand {
         }
         #endif
         return "-- \(address): \(address.store.name) needs no table"
-    }
-}
-
-extension NodeAddress {
-    /// Runs `body`. If it throws, prints the error with this node's address and returns nil.
-    func reportingFailure<Value>(_ body: () throws -> Value) -> Value? {
-        do {
-            return try body()
-        } catch {
-            Console.complain("redlock: \(self): \(error)")
-            return nil
-        }
     }
 }

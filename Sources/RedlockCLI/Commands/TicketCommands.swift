@@ -19,7 +19,8 @@ enum TicketCommands {
         notes: """
             The lock is not renewed, and stays held for its ttl if the script dies.
             If a step outlasts the ttl, another client can acquire the lock. Prefer `run`.
-            A ttl above 60s needs nodes that keep the key on disk and do not evict it.
+            A ttl that outlasts the quarantine (above 30s by default) needs nodes that
+            keep the key on disk and do not evict it.
             exit: as `redlock run`; 74 if the ticket cannot be written. example:
               ticket=$(redlock acquire deploy) || exit
               trap 'redlock release "$ticket" || exit $?' EXIT

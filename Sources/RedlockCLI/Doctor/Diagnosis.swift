@@ -43,7 +43,7 @@ struct Diagnosis: Sendable {
         voters = reports.map { (node: $0.node, server: $0.server?.runID ?? $0.node) }
             .filter { !away.contains($0.node) && counted.insert($0.server).inserted }.map(\.node)
         findings += SetFindings.sameServer(reports)
-        findings += SetFindings.shortQuarantine(expected)
+        findings += SetFindings.quarantineLength(expected)
         for (list, name) in zip(self.lists, lists.isEmpty ? [""] : [" of the old list", " of the new list"]) {
             // Skip the "only one node" finding if that node is a Sentinel set or a cluster, which has its own failover.
             if list.count == 1, list.allSatisfy({ votingNodes.contains($0) && reports[$0].server?.topology != nil }) {

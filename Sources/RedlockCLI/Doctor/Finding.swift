@@ -29,7 +29,7 @@ struct Finding: Hashable, Sendable {
             oldVersion, loading,
             scriptRuns, notServing, unidentified
         // Data loss and durability.
-        case inQuarantine, shortQuarantine, notDurable, forgetsRuns
+        case inQuarantine, shortQuarantine, uncoveredTTL, notDurable, couldBeDurable, forgetsRuns
         // Memory and eviction.
         case evicts, evictionUnknown, wouldEvict, evicted, memoryNearlyFull, refusesWrites
         // Latency, load and clock offset.

@@ -26,7 +26,7 @@ extension NodeFindings {
         return findings
     }
 
-    /// Estimates the failover time, and reports whether leases with the clients' TTL survive a crash of the primary.
+    /// Estimates the failover time, and reports whether the clients' leases survive a crash of the primary.
     static func failover(of topology: TopologyReport, replicas: Int64? = nil, expected: Expectations) -> Finding {
         guard replicas != 0 else {
             return Finding(
@@ -37,26 +37,32 @@ extension NodeFindings {
         guard let detection = topology.detectionTime else {
             return Finding(
                 .note, code: .failoverTime, seen: "the failover time is unknown, because `\(setting)` cannot be read",
-                risk: "A lock with the default TTL of 30 s survives a failover of about 20 s.",
-                change: "If a failover takes longer, raise the TTL to 1.5 times the failover time.")
+                risk: "With the default TTL and quarantine, a lock survives a failover of about 20 s.",
+                change:
+                    "If a failover takes longer, raise the TTL to 1.5 times the failover time, and the quarantine to 7 s more."
+            )
         }
         // A cluster needs 1.5 times `cluster-node-timeout` to detect a crash. It pings a member after half the timeout,
         // and then waits a full timeout for the reply. The election takes a few more seconds.
         let duration = topology.shards == nil ? detection + .seconds(5) : detection + detection / 2 + .seconds(3)
         let ttl = shortestTTL(surviving: duration)
         let seen = "a failover after a crash takes about \(duration.secondsText) (`\(setting)` is \(detection.text))"
-        guard expected.ttl < ttl else {
+        let quarantine = QuarantineLength.covering(ttl).full
+        let term = min(expected.ttl, expected.policy.reliance)
+        guard term < ttl else {
             return Finding(
                 .note, code: .failoverTime, seen: seen,
-                risk: "Locks with a TTL of \(ttl.secondsText) or more survive it.",
+                risk:
+                    "Locks survive it with a TTL of \(ttl.secondsText) and a quarantine of \(quarantine.secondsText), or more.",
                 change: "Nothing.")
         }
         return Finding(
             .warning, code: .slowFailover, seen: seen,
-            risk: "Holders with a TTL of \(expected.ttl.secondsText) lose their locks, and are stopped.",
+            risk: "With this TTL and quarantine, holders lose their locks, and are stopped.",
             change:
-                "Use a TTL of \(ttl.secondsText) (--ttl \(ttl.secondsRoundedUp)s); a crashed holder then blocks others for that long. "
-                + "Or lower `\(setting)`; for the default TTL, set it to 10000 (10 s).")
+                "Lower `\(setting)`; for the defaults, set it to 10000 (10 s). Or use --ttl \(ttl.secondsRoundedUp)s "
+                + "and, in all clients, --quarantine \(quarantine.secondsRoundedUp)s; new locks then pause for that long "
+                + "after a failover.")
     }
 
     /// Returns the shortest TTL with which a lease survives an outage of this length.
@@ -64,6 +70,6 @@ extension NodeFindings {
     /// The lease must cover up to 5 s since its last renewal, then the outage, and then 2 s to reconnect. Only 89 % of
     /// the TTL is usable: the holder is told to stop 10 % early, and 1 % is set aside for clock drift.
     private static func shortestTTL(surviving outage: Nanoseconds) -> Nanoseconds {
-        (outage + .seconds(7)) / 89 * 100
+        .seconds(((outage + .seconds(7)) / 89 * 100).secondsRoundedUp)
     }
 }

@@ -28,62 +28,9 @@ extension NodeFindings {
                 risk:
                     "After a restart, the server can grant locks that other clients still hold, and a job that has succeeded can run again.",
                 change:
-                    "Leave the quarantine on. Or set `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no`."
+                    "Leave the quarantine on. `redlock help quarantine` has safe ways to shorten it."
             )
         ]
-    }
-
-    /// Reports a node that a newly connected client would quarantine because it may have lost data. Also reports a node
-    /// that withholds the server info that clients need to detect data loss.
-    static func quarantine(_ server: ServerReport, expected: Expectations) -> [Finding] {
-        // Skip replicas and Sentinels: they cannot be nodes at all, and another finding reports that.
-        guard expected.policy.quarantines, server.isReplica != true, server.mode != .sentinel else {
-            return []
-        }
-        if let problem = server.identityProblem {
-            return [
-                Finding(
-                    .problem, code: .unidentified, seen: "clients cannot detect restarts and failovers (\(problem))",
-                    risk: "Clients will not use this node.",
-                    change: "Allow INFO, or connect directly to the server if this is a proxy. "
-                        + "To accept the risk of two holders instead, set --quarantine off in all clients.",
-                    costsVote: true)
-            ]
-        }
-        var findings: [Finding] = []
-        if let quarantine = server.quarantine {
-            let left = server.quarantineLeft.secondsText
-            // The advice below, to take a lock, must not be given for a new server. The operator may plan to point a
-            // node's address at this server, which is safe only if the server has never granted a lock.
-            let isNew = quarantine.reason == .dataLoss(.firstUse)
-            findings.append(
-                Finding(
-                    .note, code: .inQuarantine,
-                    seen: isNew
-                        ? "the server or the key prefix is new, or has lost all its data"
-                        : "the server may have lost locks in a failover, a restart, a restore or an eviction",
-                    risk: server.hasMarker
-                        ? "The node grants no new locks for \(left). Holders keep their locks."
-                        : "The node grants no new locks for \(left) after the first client has connected. Running the doctor does not start the quarantine.",
-                    change: isNew
-                        ? "If no client has ever used the nodes, run `redlock init`. Otherwise the quarantine ends by itself."
-                        : server.hasMarker
-                            ? "Nothing. The quarantine ends by itself, unless the server keeps evicting keys."
-                            : "To begin the quarantine now, take any lock on these nodes: redlock run any -- true",
-                    costsVote: server.hasMarker))
-        }
-        if let problem = server.clockProblem {
-            findings.append(
-                Finding(
-                    .unknown, code: .unidentified,
-                    seen: "the server hides information that the quarantine needs (\(problem))",
-                    risk: "Each new process waits for a quarantine, and a flush may go unnoticed.",
-                    change:
-                        "Grant the missing permissions, and check --key-prefix. If this is a proxy, connect directly to the server."
-                )
-            )
-        }
-        return findings
     }
 
     /// Reports an eviction policy that may delete locks. A policy that cannot be read is reported too: managed services

@@ -40,7 +40,7 @@ extension NodeFindings {
             Finding(
                 .note, code: .hasReplicas, seen: seen,
                 risk:
-                    "Its failover time is unknown; the default TTL survives about 20 s. After a failover, clients with a stale "
+                    "Its failover time is unknown; with the default TTL and quarantine, work survives about 20 s. After a failover, clients with a stale "
                     + "DNS entry may keep acquiring locks on the old primary.",
                 change:
                     "Make sure that a failover stops the old primary. `min-replicas-to-write 1` does that, but a primary "
@@ -55,7 +55,7 @@ extension NodeFindings {
         guard let topology = server.topology else { return [] }
         let entries = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
         let kind = topology.shards.map { "a cluster of \($0.counting("shard"))" } ?? "a set of Sentinels"
-        let quarantine = expected.policy.quarantine.forTTL(expected.ttl)
+        let quarantine = expected.policy.quarantine.full
         let event = topology.shards == nil ? "a failover" : "a failover or a slot migration"
         var findings = [
             Finding(

@@ -15,7 +15,7 @@ enum NodeFindings {
                 role(server, expected: expected) + topology(server, expected: expected) + failovers(server)
                 + version(server)
                 + readiness(server)
-                + persistence(server, expected: expected)
+                + persistence(server, expected: expected) + durability(server, expected: expected)
                 + quarantine(server, expected: expected) + memory(server) + writing(server)
                 + speed(server, expected: expected)
                 + clock(server)

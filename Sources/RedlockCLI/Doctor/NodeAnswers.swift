@@ -29,6 +29,8 @@ struct NodeAnswers: Sendable {
     var answeredAt: Instant
     /// The replies to the handshake commands of ``ServerInfoReader``.
     var infoReplies: [Reply]
+    /// The replies to the commands that check the server's durability.
+    var durability: [Reply] = []
     /// The replies to ``questions``.
     var info: [Reply]
     /// The replies to the test commands of ``Permission/all``, in the same order.
@@ -40,6 +42,10 @@ struct NodeAnswers: Sendable {
     var tls: TLSPeer?
     /// The reply to ``plainPortQuestion``; nil for a connection without TLS.
     var plainPort: Reply?
+    /// Whether the URL has `durable=true`.
+    var isDeclaredDurable = false
+    /// Whether Sentinels or a cluster have named this server.
+    var isOneOfSeveral = false
     /// Whether the URL has a password.
     var hasPassword: Bool
     /// The reply that an unauthenticated client gets: the error if PING fails, or else the reply to DEL of a

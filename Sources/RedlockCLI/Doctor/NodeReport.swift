@@ -127,6 +127,9 @@ struct ServerReport: Sendable {
     /// The reason why the server cannot serve commands now; nil if the server is ready.
     var notReady: ServerInfoReader.NotReady?
     var persistence = Persistence()
+    /// Whether a restart of this Redis would keep every key, by the checks that `durable=true` causes.
+    var durability: ServerInfo.Durability?
+    var isDeclaredDurable = false
     var memory = Memory()
     var loop: LoopUse?
     var roundTrip = RoundTrip(median: .zero, longest: .zero)

@@ -29,8 +29,8 @@ extension Probe {
         var reports: [ServerReport] = []
         for location in locations {
             let tag = location.keys.tag
-            let answers = try ask(
-                location.server, key: tag + key, keys: location.keys, until: deadline)
+            var answers = try ask(location.server, key: tag + key, keys: location.keys, until: deadline)
+            answers.isOneOfSeveral = true
             reports.append(ServerReport(answers, policy: policy))
         }
         var report = reports.first { $0.quarantine != nil } ?? reports[0]
@@ -103,6 +103,8 @@ extension Probe {
             hasPassword: address.password != nil,
             stranger: address.password == nil ? nil : askAsStranger(address, key: key, until: deadline))
         answers.fencing = fencing
+        answers.durability = try ask(ServerInfo.Durability.commands, connection: &connection)
+        answers.isDeclaredDurable = address.isDeclaredDurable
         answers.tls = connection.tls
         if answers.tls != nil {
             answers.plainPort = try ask([NodeAnswers.plainPortQuestion], connection: &connection)[0]

@@ -13,6 +13,8 @@ extension ServerReport {
         let info = ServerInfoReader.info(in: answers.infoReplies + answers.info)
         read(info)
         persistence = Persistence(info, settings: answers.info.last)
+        durability = answers.isOneOfSeveral ? .replicated : .init(answers.infoReplies + answers.durability)
+        isDeclaredDurable = answers.isDeclaredDurable
         memory = Memory(info)
         loop = LoopUse(info)
         roundTrip = RoundTrip(answers.clock)
@@ -45,7 +47,8 @@ extension ServerReport {
 
     private mutating func readHandshake(_ answers: NodeAnswers, policy: Policy) {
         do throws(ServerInfoReader.NotReady) {
-            guard case .server(let serverInfo) = try ServerInfoReader.handshake(answers.infoReplies) else { return }
+            guard case .server(var serverInfo) = try ServerInfoReader.handshake(answers.infoReplies) else { return }
+            if isDeclaredDurable { serverInfo.durability = durability }
             check(serverInfo, at: answers.answeredAt, policy: policy)
         } catch {
             notReady = error
@@ -55,7 +58,7 @@ extension ServerReport {
     /// Evaluates the server info in the same way as a newly connected client, and stores the resulting quarantine
     /// state.
     mutating func check(_ serverInfo: ServerInfo, at now: Instant, policy: Policy) {
-        quarantine = Quarantine.atFirstSight(of: serverInfo, at: now, policy: policy)
+        quarantine = FirstContact(with: serverInfo, at: now, policy: policy).quarantine
         if let quarantine { quarantineLeft = quarantine.until - now }
         clockProblem = serverInfo.clockProblem
         hasMarker = serverInfo.ownMarker != nil

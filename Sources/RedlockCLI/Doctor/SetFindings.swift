@@ -44,21 +44,6 @@ enum SetFindings {
         ]
     }
 
-    /// Warns if the user has set a quarantine that is too short for the TTL. Only TTLs above the default are checked.
-    static func shortQuarantine(_ expected: Expectations) -> [Finding] {
-        let quarantine = expected.policy.quarantine.forTTL(expected.ttl)
-        let needed = QuarantineLength.automatic.forTTL(expected.ttl)
-        guard expected.policy.quarantines, expected.ttl > Settings.defaultTTL, quarantine < needed else { return [] }
-        return [
-            Finding(
-                .warning, code: .shortQuarantine,
-                seen:
-                    "the quarantine (\(quarantine.secondsText)) is too short for a TTL of \(expected.ttl.secondsText)",
-                risk: "After a restart or a failover, a job can start while a disconnected holder is still running.",
-                change: "Use the default quarantine in all clients, or set at least \(needed.secondsText).")
-        ]
-    }
-
     /// Reports that the voting nodes do not make a quorum, or that one more node failure would break the quorum.
     ///
     /// - Parameters:
@@ -93,7 +78,7 @@ enum SetFindings {
                 Finding(
                     .note, code: .noSpare, seen: "there is only one node\(list)",
                     risk:
-                        "While it is down, nobody can acquire a lock. Holders with the default TTL survive an outage of about 20 s.",
+                        "While it is down, nobody can acquire a lock. With the default TTL and quarantine, holders survive an outage of about 20 s.",
                     change: "For higher availability, use three or five nodes.")
             ]
         }

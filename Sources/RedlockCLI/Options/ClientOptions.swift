@@ -6,7 +6,7 @@ import RedlockPlatform
 /// The options of all subcommands that hold locks, and their conversion to a client configuration.
 enum ClientOptions {
     static let quarantine = Option(
-        "quarantine", value: .text("TIME|off"), help: "wait after a node loses data (36s; up to 66s with a longer ttl)"
+        "quarantine", value: .text("TIME|off"), help: "pause after a node may have lost locks (36s)"
     )
     .orVariable(
         "REDLOCK_QUARANTINE")
@@ -27,6 +27,7 @@ enum ClientOptions {
     static func configuration(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration {
         var configuration = try NodeOptions.configuration(arguments)
         configuration.holder = arguments.value("holder").map { .process(adding: $0) } ?? .process
+        configuration.waitsOutQuarantine = true
         return configuration
     }
 

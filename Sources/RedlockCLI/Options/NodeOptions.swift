@@ -57,11 +57,10 @@ enum NodeOptions {
         return nodes
     }
 
-    static func addresses(_ arguments: Arguments) throws -> [NodeAddress] {
+    static func nodes(_ arguments: Arguments) throws -> NodeLists {
         do {
             let nodes = try list(arguments)
             return try NodeLists(nodes.urls, replacing: nodes.oldURLs, tls: try configuration(arguments).tls.settings)
-                .addresses
         } catch let error as NodeAddress.ParseError {
             throw UsageError("\(error)")
         }

@@ -3,13 +3,7 @@ import RedlockIO
 
 /// `redlock help urls`: the forms of a node's URL, and its options.
 enum URLHelp {
-    static let subcommand = Subcommand(
-        "urls", summary: "describes node URLs and their options", notes: text,
-        run: { arguments in
-            _ = try arguments.words(atMost: 0)
-            Console.say(text)
-            return 0
-        })
+    static let subcommand = Subcommand(topic: "urls", summary: "describes node URLs and their options", text: text)
 
     private static let text = """
         Each URL is one node. Put user:password@ or :password@ before the host.

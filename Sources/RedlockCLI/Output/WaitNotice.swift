@@ -70,9 +70,7 @@ struct WaitNotice: Sendable {
         guard let refusal, refusal.kind == .retry, case .quarantine = cause, case .quarantine = printed?.cause else {
             return nil
         }
-        let usable = refusal.votes.count { [.granted, .heldByAnother, .pending].contains($0.kind) }
-        let missing = max(refusal.votes.count / 2 + 1 - usable, 1)
-        return quarantinedVotes.compactMap(\.quarantineEndsIn).sorted().prefix(missing).last
+        return refusal.votes.quarantineLeft
     }
 
     private var quarantinedVotes: [NodeVote] { refusal?.votes.filter { $0.kind == .quarantined } ?? [] }

@@ -67,7 +67,7 @@ struct RunOptions: Sendable {
             Option(
                 "grace", value: .text("TIME"),
                 help:
-                    "longest time from SIGTERM to SIGKILL after the lock is lost (a tenth of --ttl or --max-hold, whichever is shorter, up to 6s by default)"
+                    "longest time from SIGTERM to SIGKILL after the lock is lost (3s; a tenth of --ttl, --max-hold or what --quarantine covers, whichever is shortest)"
             ),
             Option("signal-all", help: "forward SIGTERM and SIGINT to all descendants"),
             Option("release-at-exit", help: "release when COMMAND exits, even if descendants remain"),
@@ -105,7 +105,7 @@ struct RunOptions: Sendable {
         configuration.maximumHold = try arguments.time("max-hold", Self.holdLimits)
         // A lock that cannot be renewed is reported as lost `margin` before it expires. Use that as the default delay
         // between SIGTERM and SIGKILL. Only a longer delay may last beyond the expiry.
-        validity = min(ttl, Duration(configuration.settings.reliance(onTTL: Nanoseconds(ttl))))
+        validity = min(ttl, Duration(configuration.settings.reliance))
         let margin = min(validity, configuration.maximumHold ?? ttl) / 10
         let grace = try arguments.time("grace") ?? margin
         configuration.fencing = arguments.has("fencing")

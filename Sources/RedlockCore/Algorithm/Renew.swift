@@ -109,13 +109,17 @@ struct HeldLease: Sendable {
         nextRenewal = regularRenewal(after: start)
     }
 
+    /// The time for which a regular renewal keeps the lease valid. Renewals, retries and the notice of a loss are timed
+    /// by it.
+    var term: Nanoseconds { min(ttl, reliance) }
+
     /// The instant at which the next renewal begins, or at which the current renewal retries its failed nodes.
     var renewalDeadline: Instant { min(renewal?.retryAt ?? nextRenewal, extraRenewal) }
 
     var callersDeadline: Instant { renewal?.tally.late.isEmpty == false ? lateReplyDeadline : .distantFuture }
 
     /// The delay before a renewal is retried. The delay is short, so that many retries fit in before the validity ends.
-    private var retryDelay: Nanoseconds { Rules.retryScale(ttl: ttl) / 20 }
+    private var retryDelay: Nanoseconds { Rules.retryScale(ttl: term) / 20 }
 
     /// Whether the lease has automatic renewal, and its validity has not yet reached the maximum hold time.
     var wantsRenewal: Bool { autoRenew && validUntil < maximumHoldEnd }
@@ -124,8 +128,8 @@ struct HeldLease: Sendable {
     private var isCutShort: Bool { confirmedAt + reliance < keysExpireAt && validUntil < maximumHoldEnd }
 
     private func regularRenewal(after start: Instant) -> Instant {
-        if wantsRenewal { return start + Rules.renewalInterval(ttl: ttl) }
-        return isCutShort ? confirmedAt + Limits.renewalInterval : .distantFuture
+        if wantsRenewal { return start + Rules.renewalInterval(ttl: term) }
+        return isCutShort ? confirmedAt + Rules.renewalInterval(ttl: reliance) : .distantFuture
     }
 
     /// The TTL for an extra renewal, which checks or restores the keys. If automatic renewal is off, the result is the
@@ -212,7 +216,7 @@ struct HeldLease: Sendable {
     /// need a call of their own from then on.
     private func regularStart(before retry: Instant) -> Instant {
         let delay = max(retry - missedRenewal, .zero)
-        return retry - Nanoseconds(delay.count % Rules.renewalInterval(ttl: ttl).count)
+        return retry - Nanoseconds(delay.count % Rules.renewalInterval(ttl: term).count)
     }
 
     mutating func planRetry(at context: inout Context) {

@@ -43,7 +43,7 @@ struct LockTerms: Sendable {
     /// The maximum time for which the lock may be held, including all renewals; nil for no limit.
     let maximumHold: Nanoseconds?
     let autoRenew: Bool
-    /// The longest validity that one grant or renewal gives; see ``QuarantineLength/reliance(onTTL:)``.
+    /// The longest validity that one grant or renewal gives; see ``QuarantineLength/reliance``.
     var reliance = Nanoseconds.forever
 
     /// Returns when a lease stops being valid, if its attempt began at `start`. The maximum hold time caps the result.
@@ -62,7 +62,7 @@ extension HeldLease {
     /// The loss is reported before the validity ends, so that the holder can stop in time. The margin is TTL / 10 by
     /// default, and at most TTL / 2. A shorter maximum hold time or ``reliance`` replaces the TTL.
     func lossInstant(_ policy: Policy) -> Instant {
-        let length = min(min(ttl, reliance), maximumHoldEnd - start)
+        let length = min(term, maximumHoldEnd - start)
         return validUntil - min(policy.lossMargin ?? length / 10, length / 2)
     }
 

@@ -44,11 +44,13 @@ package final class Policy: Sendable {
     /// The time for which a node's votes count after a successful ``PrimaryCheck``: 2.5 s by default.
     let primaryCheckLifetime: Nanoseconds
     /// The time between two regular probes, which check a server for a restart, failover or data loss: 1 s by default.
-    let probeInterval: Nanoseconds
+    package let probeInterval: Nanoseconds
     /// The minimum time between two connection attempts that check whether a server is still the primary
     /// (``PrimaryCheck``): 0.5 s by default.
     let dialSpacing: Nanoseconds
     package let longestAttempt: Nanoseconds
+    /// The longest validity that one grant or renewal gives: 30.7 s by default.
+    package let reliance: Nanoseconds
 
     // MARK: Settings that apply unchanged
 
@@ -91,11 +93,12 @@ package final class Policy: Sendable {
 
         // For safety, the following times must be shorter than the quarantine of a node that has lost data. So they are
         // computed from the quarantine, and not from the configured timeouts.
-        reaction = min(settings.quarantineLength.shortest, QuarantineLength.reaction)
+        reaction = settings.quarantineLength.brief
         primaryCheckLifetime = reaction * 5 / 6
         probeInterval = reaction / 3
         dialSpacing = reaction / 6
         longestAttempt = Rules.longestAttempt(settings)
+        reliance = settings.reliance
     }
 
     /// The time after which a connection attempt to this node counts as failed; see ``Dialer``.
@@ -112,8 +115,6 @@ package final class Policy: Sendable {
     func retryDelay(random: UInt64) -> Nanoseconds {
         Rules.retryDelay(retryDelay, jitter: settings.retryJitter, random: random)
     }
-
-    func reliance(onTTL ttl: Nanoseconds) -> Nanoseconds { settings.reliance(onTTL: ttl) }
 
     func drift(of ttl: Nanoseconds) -> Nanoseconds { Rules.drift(of: ttl, partsPerMillion: driftPartsPerMillion) }
 }

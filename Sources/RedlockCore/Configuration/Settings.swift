@@ -15,7 +15,7 @@ package struct Settings: Sendable {
     /// ``DataLossTracker``.
     package var quarantines = true
     /// ``ServerNames`` uses this length even if ``quarantines`` is false.
-    package var quarantineLength = QuarantineLength.automatic
+    package var quarantineLength = QuarantineLength.standard
     /// Whether to watch the wall clocks of the nodes and of this machine for forward jumps.
     package var watchesClocks = true
     /// The allowed clock drift between the client and a node, in parts per million: 10,000 is 1%.
@@ -33,8 +33,6 @@ package struct Settings: Sendable {
     /// Whether a shutdown waits until undelivered releases (``Outbox``) have reached their nodes.
     package var awaitsOutboxes = true
 
-    /// The longest validity that one grant or renewal gives to a lease that was acquired with this TTL.
-    package func reliance(onTTL ttl: Nanoseconds) -> Nanoseconds {
-        quarantines ? quarantineLength.reliance(onTTL: ttl) : .forever
-    }
+    /// The longest validity that one grant or renewal gives, whatever its TTL.
+    package var reliance: Nanoseconds { quarantines ? quarantineLength.reliance : .forever }
 }

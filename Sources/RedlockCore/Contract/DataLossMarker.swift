@@ -5,10 +5,12 @@
 /// lengthen the quarantine of another client.
 package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
     /// The reason why the marker was written. The cases are sorted by the strength of the evidence for a loss,
-    /// weakest first. All but the first cause the same quarantine.
+    /// weakest first. All but the first two cause the full quarantine.
     package enum Cause: String, CaseIterable, Comparable, Sendable {
         /// An operator has declared that the node is new.
         case declaredEmpty = "empty"
+        /// A server with confirmed ``ServerInfo/durability`` has restarted, and had kept its marker.
+        case durableRestart = "durable-restart"
         /// The node showed no sign of earlier use. The node may be new, or may have lost all its data.
         case firstUse = "first-use"
         /// The node had been used, and was restarted, replaced or flushed, or has evicted keys.
@@ -56,6 +58,9 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
     func follows(evictions: Int64) -> Bool {
         evictions == 0 || UInt32(truncatingIfNeeded: id) == UInt32(truncatingIfNeeded: evictions)
     }
+
+    /// Whether the marker was written in the last `period`, by the node's `clock`.
+    func isWithin(_ period: Nanoseconds, of clock: Nanoseconds) -> Bool { clock < noticedAt + period }
 
     /// The stored text: `INCARNATION ID CAUSE MILLISECONDS`.
     package var description: String {

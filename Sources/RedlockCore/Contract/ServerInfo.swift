@@ -23,7 +23,7 @@ package struct ServerInfo: Hashable, Sendable {
         didSet { parsedMarker = marker.flatMap(DataLossMarker.init) }
     }
     /// Each probe reads the marker several times.
-    private var parsedMarker: DataLossMarker?
+    private(set) var parsedMarker: DataLossMarker?
     /// The reason why the server reports no ``incarnation``, with advice if there is any.
     package var identityProblem: String?
     /// The reason why the server reports no ``clock``.
@@ -34,6 +34,8 @@ package struct ServerInfo: Hashable, Sendable {
     package var evictions: Int64?
     /// On Redis, only the answer to ``Question/persistence`` has this value.
     package var persistence: Persistence?
+    /// Nil unless the node's URL declares the server durable. Only the handshake of a new connection has this value.
+    package var durability: Durability?
     /// Remarks for `redlock doctor` to display. No decision depends on them.
     package var remarks: [Remark] = []
 
@@ -88,6 +90,14 @@ package struct ServerInfo: Hashable, Sendable {
         package init(_ diskSync: DiskSync) { self.diskSync = diskSync }
     }
 
+    /// The result of checking a server that the operator has declared durable.
+    package enum Durability: Hashable, Sendable {
+        /// The server's settings and state show that a restart would keep every key.
+        case confirmed
+        /// A restart could lose keys. The text gives the reason.
+        case refuted(String)
+    }
+
     /// A human-readable finding about a server, for operators.
     package struct Remark: Hashable, Sendable {
         package var seen: String
@@ -125,7 +135,7 @@ package enum Handshake: Hashable, Sendable {
 
     /// Like ``primary``, but also rejects a server that does not identify itself, unless the quarantine is off. Such a
     /// server could restart unnoticed, and grant a lock that is still held.
-    func primary(under policy: Policy) -> Result<ServerInfo, NodeError> {
+    package func primary(under policy: Policy) -> Result<ServerInfo, NodeError> {
         guard case .success(let info) = primary, info.incarnation == nil, policy.quarantines else { return primary }
         let problem = info.identityProblem ?? "the server does not identify itself"
         let optOut = "to accept the risk of two holders, set `quarantine: .off` or --quarantine off"

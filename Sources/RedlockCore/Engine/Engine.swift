@@ -116,7 +116,9 @@ extension Engine {
     private mutating func handle(_ input: Input, effects: inout Effects) {
         guard shutdown != .done else { return answerUnserved(input, effects: &effects) }
         switch input {
-        case .start: for node in effects.nodes.all { update(node, effects: &effects) { $0.start(&$1) } }
+        case .start:
+            effects.nodes.startingSince = effects.now
+            for node in effects.nodes.all { update(node, effects: &effects) { $0.start(&$1) } }
         case .acquire(let session, let request): sessions.acquire(session, request: request, effects: &effects)
         case .adopt(let session, let request, let adoption):
             sessions.adopt(session, request: request, adoption: adoption, effects: &effects)
@@ -289,7 +291,7 @@ extension Engine {
 
     /// Returns the quarantine that currently keeps the node from granting any lock; nil if there is none.
     package func quarantine(of node: Int, at now: Instant) -> Quarantine? {
-        nodes.quarantine(of: node, forTTL: .zero, at: now, policy: policy)
+        nodes.quarantine(of: node, at: now, policy: policy)
     }
 
     /// Returns the current state of the nodes and the locks.
@@ -315,7 +317,7 @@ extension Engine {
             spare: policy.quorum.spare(among: voting),
             leases: sessions.table.heldCount,
             waiting: sessions.table.used.count { sessions.table[$0].machine.isUndecided },
-            commands: nodes.commands)
+            commands: nodes.commands, votes: nodes.expectedVotes(at: Context(now: now, policy: policy)))
     }
 
     /// Names the components whose deadlines have passed, such as `a lock` or `node 2`. The names are used to report an

@@ -12,4 +12,6 @@ package struct Health: Hashable, Sendable {
     /// The number of lock commands sent to the nodes, for benchmarks. A server's own statistics differ, because they
     /// include the commands that scripts run.
     package var commands = 0
+    /// For each node, the failure that an attempt would meet now, or `pending`.
+    package var votes: [Vote] = []
 }

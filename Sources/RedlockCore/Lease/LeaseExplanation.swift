@@ -34,7 +34,7 @@ struct LeaseExplanation: Sendable {
         var loss = Loss(
             reason: reason, validUntil: lease.validUntil, votes: votes ?? tally.votes,
             clockGain: lease.clockGain?.length)
-        guard let pause = context.pauseExplainingExpiry(since: confirmedAt, ttl: lease.ttl) else { return loss }
+        guard let pause = context.pauseExplainingExpiry(since: confirmedAt, ttl: lease.term) else { return loss }
         if [.expired, .notExtended].contains(reason) {
             loss.votes = self.votes(since: pause.end, of: lease)
             loss.pause = pause.length
@@ -48,7 +48,7 @@ struct LeaseExplanation: Sendable {
         _ reason: ExtensionRefusal.Reason, of machine: LockMachine, confirmedAt: Instant, at context: borrowing Context
     ) -> ExtensionRefusal {
         let hasRunOut = reason == .expired || machine.state == .lost(.notExtended)
-        if hasRunOut, let pause = context.pauseExplainingExpiry(since: confirmedAt, ttl: machine.lease.ttl) {
+        if hasRunOut, let pause = context.pauseExplainingExpiry(since: confirmedAt, ttl: machine.lease.term) {
             return ExtensionRefusal(
                 reason: reason, votes: votes(since: pause.end, of: machine.lease), pause: pause.length)
         }

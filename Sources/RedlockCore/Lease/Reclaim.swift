@@ -8,7 +8,7 @@
 ///    granted the lock to another client, and forgotten that grant.
 /// 2. The quarantine began after that confirmation. Otherwise no data loss explains the missing key, so somebody has
 ///    deleted it on purpose.
-/// 3. The shortest quarantine has not ended (36 s by default). After that, another client may have had the lock.
+/// 3. The quarantine has not ended. After that, another client may have had the lock.
 ///
 /// A reclaim is safe if all clients use the same quarantine. The key kept other clients out until the data loss, and
 /// the quarantine has kept them out since then.

@@ -29,7 +29,7 @@ struct Repairs: Sendable {
         if keys.latest.nodes.count == context.policy.nodeCount {
             next = .distantFuture
         } else if next == .distantFuture, count < Limits.repairsPerRound, keys.tally.isComplete {
-            let delay = Rules.repairDelay(ttl: lease.ttl, repairs: count, random: context.random())
+            let delay = Rules.repairDelay(ttl: lease.term, repairs: count, random: context.random())
             // Wait at least one node timeout between repairs, so that the previous repair has been answered or has
             // timed out.
             next = context.now + (count == 0 ? delay : max(delay, context.policy.nodeTimeout))

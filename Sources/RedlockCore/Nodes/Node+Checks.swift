@@ -12,18 +12,19 @@
 // All methods here require the state `connected`, so a method that disconnects must return at once.
 
 extension Node {
-    private func isWatched(isHolding: Bool) -> Bool {
+    private func isWatched(isHolding: Bool, policy: Policy) -> Bool {
         isHolding || inFlight.isStalled || !queued.isEmpty || outbox.unreplicatedUntil != nil
+            || trust.isInFirstQuarantine(at: connection.probedAt, policy: policy)
     }
 
     func checkDeadline(isHolding: Bool, policy: Policy) -> Instant {
-        guard isWatched(isHolding: isHolding) else { return .distantFuture }
+        guard isWatched(isHolding: isHolding, policy: policy) else { return .distantFuture }
         let next = min(primaryCheckDeadline(isHolding: isHolding, policy: policy), probeDeadline(policy))
         return min(next, isHolding ? sampleDeadline(policy) : .distantFuture)
     }
 
     mutating func sendDueChecks(isHolding: Bool, into batch: inout Batch) {
-        guard isWatched(isHolding: isHolding) else { return }
+        guard isWatched(isHolding: isHolding, policy: batch.policy) else { return }
         confirmIfDue(isHolding: isHolding, into: &batch)
         if isHolding, sampleDeadline(batch.policy) <= batch.now { sampleClock(&batch) }
         probeIfDue(into: &batch)
@@ -219,6 +220,7 @@ extension Node {
             return abandon(reason: "the server responds only on a new connection", into: &batch)
         }
         trust.primaryCheck.confirm(at: dial.startedAt)
+        trust.observeDurability(of: info, into: &batch)
         forgetFailedPrimaryChecks(at: batch.context)
     }
 

@@ -113,15 +113,15 @@ extension Node {
         /// - `distantPast`: there is no outage.
         /// - `distantFuture`: the node is not expected back, so requests do not wait for it.
         let expectedBy: Instant
-        /// See ``NodeTrust/distrustedSince``.
-        let distrustedSince: Instant
+        /// See ``NodeTrust/trustedFrom(_:)``.
+        let trustedFrom: Instant
 
         /// The earliest time at which the node is expected to grant locks again, after any outage and quarantine.
         ///
         /// - Parameter limit: The end of the request's wait. It caps the expected end of a temporary outage, but not
         ///   the end of a quarantine.
-        func grantsFrom(waitingUntil limit: Instant, quarantine: Nanoseconds) -> Instant {
-            expectedBy == .distantFuture ? expectedBy : max(min(expectedBy, limit), distrustedSince + quarantine)
+        func grantsFrom(waitingUntil limit: Instant) -> Instant {
+            expectedBy == .distantFuture ? expectedBy : max(min(expectedBy, limit), trustedFrom)
         }
     }
 
@@ -129,12 +129,12 @@ extension Node {
     /// whole node.
     @inline(__always)
     func availability(at context: borrowing Context) -> Availability {
-        let distrustedSince = trust.distrustedSince
+        let trustedFrom = trust.trustedFrom(context.policy)
         let now = context.now
         func result(_ status: Availability.Status, expectedBy end: Instant?) -> Availability {
             Availability(
                 status: status, expectedBy: end.map { now < $0 ? $0 : .distantFuture } ?? .distantPast,
-                distrustedSince: distrustedSince)
+                trustedFrom: trustedFrom)
         }
         switch state {
         case .idle:

@@ -25,8 +25,8 @@ struct Nodes: Sendable {
 
     let all: NodeSet
     private var nodes: [Node]
-    /// When the nodes first granted a lock to this client; see ``OutageAllowance``.
-    var firstGrantAt = Instant.distantFuture
+    /// The time at which this client started; nil once it has had a grant. See ``OutageAllowance``.
+    var startingSince: Instant?
     private(set) var wantsSubscriptions = false
     /// When to close the subscription connections because they are unused.
     private var listenersCloseAt = Instant.distantFuture
@@ -102,17 +102,15 @@ extension Nodes {
     func voting(by instant: Instant, at context: borrowing Context) -> NodeSet {
         all.filter {
             let availability = nodes[$0].availability(at: context)
-            return [.ready, .stalled].contains(availability.status)
-                && availability.distrustedSince + context.policy.quarantine.shortest <= instant
+            return [.ready, .stalled].contains(availability.status) && availability.trustedFrom <= instant
         }
     }
 
     /// Returns the time until which a request should wait for enough nodes to become available. Returns the current
     /// time if waiting is pointless: either there is no outage, or the outage is expected to last beyond `limit`.
-    func outageEnd(forTTL ttl: Nanoseconds, limit: Instant, at context: borrowing Context) -> Instant {
-        let quarantine = context.policy.quarantine.forTTL(ttl)
+    func outageEnd(limit: Instant, at context: borrowing Context) -> Instant {
         func grantsFrom(_ node: Int) -> Instant {
-            nodes[node].availability(at: context).grantsFrom(waitingUntil: limit, quarantine: quarantine)
+            nodes[node].availability(at: context).grantsFrom(waitingUntil: limit)
         }
         func canWin(at instant: Instant) -> Bool {
             context.policy.quorum.isMet(by: all.filter { grantsFrom($0) <= instant })
@@ -122,8 +120,8 @@ extension Nodes {
     }
 
     /// The start of the latest quarantine that was not over at `instant`; nil if there is none.
-    func quarantineStart(lastingBeyond instant: Instant, forTTL ttl: Nanoseconds, policy: Policy) -> Instant? {
-        all.lazy.compactMap { quarantine(of: $0, forTTL: ttl, at: instant, policy: policy)?.since }.max()
+    func quarantineStart(lastingBeyond instant: Instant, policy: Policy) -> Instant? {
+        all.lazy.compactMap { quarantine(of: $0, at: instant, policy: policy)?.since }.max()
     }
 
     /// Whether another attempt or renewal may begin. It is enough that a quorum of nodes is below the in-flight limit,
@@ -167,6 +165,15 @@ extension Nodes {
         }
     }
 
+    /// For each node, the failure that an attempt would meet now because the node is down or in quarantine, or `pending`.
+    func expectedVotes(at context: borrowing Context) -> [Vote] {
+        all.map { node in
+            guard nodes[node].downtime == nil else { return .failed(nodes[node].unreachable) }
+            let quarantine = quarantine(of: node, at: context.now, policy: context.policy)
+            return quarantine.map { .failed(.quarantined($0, at: context.now)) } ?? .pending
+        }
+    }
+
     /// The latest connect deadline among the nodes in the state `starting`; nil if no node is in that state.
     var firstDialsDeadline: Instant? {
         all.lazy.compactMap {
@@ -189,19 +196,18 @@ extension Nodes {
     }
 
     /// Whether the node's quarantine still stops all other clients from acquiring a lock. Assumes that they have the
-    /// same settings as this client. Their clocks may run fast, so the allowed drift is subtracted from the quarantine.
+    /// same settings as this client.
     func keepsOthersOut(on node: Int, at context: borrowing Context) -> Bool {
-        let length = context.policy.quarantine.shortest
-        return context.now + context.policy.drift(of: length) < nodes[node].trust.lossTracker.sharedStart + length
+        context.now < nodes[node].trust.lossTracker.sharedEnd
     }
 
-    func quarantine(of node: Int, forTTL ttl: Nanoseconds, at now: Instant, policy: Policy) -> Quarantine? {
-        nodes[node].trust.quarantine(forTTL: ttl, at: now, policy: policy)
+    func quarantine(of node: Int, at now: Instant, policy: Policy) -> Quarantine? {
+        nodes[node].trust.quarantine(at: now, policy: policy)
     }
 
     /// The quarantine after the node's last data loss, even if it has already ended.
     func lastQuarantine(of node: Int, policy: Policy) -> Quarantine {
-        nodes[node].trust.lossTracker.quarantine(lasting: policy.quarantine.shortest)
+        nodes[node].trust.lossTracker.quarantine(policy)
     }
 
     /// Whether the node's server was confirmed as the primary recently enough to vote now.

@@ -88,7 +88,7 @@ struct Backlog: Sendable {
         let timeout = context.policy.nodeTimeout
         if let (due, index) = renewals.first {
             let lostAt = table[index].machine.lease.lossInstant(context.policy)
-            let ttl = table[index].machine.lease.ttl
+            let term = table[index].machine.lease.term
             // A renewal is urgent once half of the time from the lease's last confirmation to `due` has passed. Urgent
             // renewals go before all attempts, so a process that falls behind stops acquiring new leases.
             let isUrgent = due - now < now - table[index].keys.latest.start
@@ -98,9 +98,9 @@ struct Backlog: Sendable {
                 // first. Otherwise, under overload, each renewal would reach the front too late, and all leases would
                 // be lost.
                 let wasPostponed = due > lostAt
-                let canFinishInTime = lostAt - now >= min(timeout, ttl / 10)
+                let canFinishInTime = lostAt - now >= min(timeout, term / 10)
                 guard wasPostponed || canFinishInTime else {
-                    renewals.set(index, to: lostAt + ttl)
+                    renewals.set(index, to: lostAt + term)
                     return .none
                 }
                 remove(index)
@@ -130,7 +130,7 @@ extension Backlog {
     static func staggerFirstRenewal(of machine: inout LockMachine, group: Int) {
         let nextRenewal = machine.lease.nextRenewal
         guard nextRenewal < .distantFuture else { return }
-        let step = max(Rules.renewalInterval(ttl: machine.lease.ttl).count / Limits.renewalInstants, 1)
+        let step = max(Rules.renewalInterval(ttl: machine.lease.term).count / Limits.renewalInstants, 1)
         // Each group is renewed early by 0 to 62 times `step`. Multiplying by 40 modulo 63 spreads the groups evenly
         // over that range, because the two numbers are coprime and 63/40 is near the golden ratio.
         let earlier = Int64(group) * 40 % (Limits.renewalInstants - 1)

@@ -5,9 +5,9 @@
 /// disruption blocks all attempts, the request's deadline is extended. The total extension is at most
 /// ``Policy/quorumWait``, plus 3 s of a quarantine.*
 ///
-/// A service would pile up its requests in a whole quarantine. But a job would rather be late than fail,
-/// and so would a program that is just starting. So a job gets the whole quarantine, and so does every request if the
-/// quarantine began before the client's first grant.
+/// A service would pile up its requests in a whole quarantine. But a job would rather be late than fail, and so would a
+/// program that is the first to use a new or restarted server. So a job gets the whole quarantine. So does one request
+/// at a time, if its client has had no grant and the quarantine began after the client's start.
 ///
 /// Each request has its own allowance, so a request that arrives just before the nodes are back does not fail.
 ///
@@ -18,6 +18,8 @@ struct OutageAllowance: Sendable {
     private(set) var end = Instant.distantPast
     /// The total time by which the request's deadline has been extended.
     private var total = Nanoseconds.zero
+    /// Whether this is the one request of a starting client that may wait for a whole quarantine.
+    var isFirstRequest = false
 
     private var hasOccurred: Bool { end != .distantPast }
 

@@ -274,7 +274,7 @@ extension Sessions {
     }
 
     private mutating func recordGrant(to index: Int, effects: inout Effects) {
-        effects.nodes.firstGrantAt = min(effects.nodes.firstGrantAt, effects.now)
+        effects.nodes.startingSince = nil
         // Spread the renewals over time once this process holds `groupSize` leases. With fewer leases, all renewals can
         // be sent at once without exceeding the initial in-flight limit.
         let groupSize = effects.policy.inFlightLimit.lowerBound

@@ -253,12 +253,14 @@ extension LockSession {
     mutating func updateOutageAllowance(_ effects: borrowing Effects) -> Bool {
         let policy = effects.policy
         var allowance = policy.quorumWait
-        if let start = effects.nodes.quarantineStart(lastingBeyond: requestedAt, forTTL: request.ttl, policy: policy) {
-            let waitsForEnd = request.waitsOutQuarantine || start < effects.nodes.firstGrantAt
-            allowance = allowance + (waitsForEnd ? policy.quarantine.forTTL(request.ttl) : policy.reaction)
+        if let start = effects.nodes.quarantineStart(lastingBeyond: requestedAt, policy: policy) {
+            let isFirstToNotice =
+                outageAllowance.isFirstRequest && effects.nodes.startingSince ?? .distantFuture <= start
+            let waitsForEnd = request.waitsOutQuarantine || isFirstToNotice
+            allowance = allowance + (waitsForEnd ? policy.quarantine.full : policy.reaction)
         }
         let limit = outageAllowance.limit(for: request, allowance: allowance, at: effects.context)
-        let end = effects.nodes.outageEnd(forTTL: request.ttl, limit: limit, at: effects.context)
+        let end = effects.nodes.outageEnd(limit: limit, at: effects.context)
         outageAllowance.update(&request, until: end, at: effects.context)
         return effects.now <= limit
     }

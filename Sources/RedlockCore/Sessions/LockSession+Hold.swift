@@ -163,8 +163,7 @@ extension LockSession {
     /// - Parameter shortening: How much earlier than expected the node's keys may expire.
     mutating func handleShortenedKeys(on node: Int, by shortening: Nanoseconds, effects: inout Effects) -> Outcome? {
         if machine.isAcquiring, machine.attempt.nodesWithKey.contains(node),
-            let quarantine = effects.nodes.quarantine(
-                of: node, forTTL: request.ttl, at: machine.attempt.askedAt, policy: effects.policy)
+            let quarantine = effects.nodes.quarantine(of: node, at: machine.attempt.askedAt, policy: effects.policy)
         {
             return recordFailures([(node, .quarantined(quarantine, at: effects.now))], effects: &effects)
         }

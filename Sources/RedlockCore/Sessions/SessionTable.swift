@@ -79,8 +79,7 @@ struct SessionTable: Sendable {
         precondition(
             entries[index].generation == session.generation && !entries[index].isUsed, "stale or reused session ID")
         entries[index].isUsed = true
-        self[index] = LockSession(
-            session, request: request, reliance: context.policy.reliance(onTTL: request.ttl), at: context.now)
+        self[index] = LockSession(session, request: request, reliance: context.policy.reliance, at: context.now)
         count += 1
         return index
     }

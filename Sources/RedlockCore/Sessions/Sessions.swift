@@ -11,6 +11,8 @@ struct Sessions: Sendable {
     var backlog = Backlog()
     var counters = FencingCounters()
     var permits = LocalPermits()
+    /// The latest session that was given ``OutageAllowance/isFirstRequest``.
+    private var firstRequest: SessionID?
 
     var isHolding: Bool { table.heldCount > 0 }
     var deadline: Instant { min(table.deadlines.first?.deadline ?? .distantFuture, localQueues.deadline) }
@@ -25,6 +27,10 @@ extension Sessions {
     mutating func acquire(_ session: SessionID, request: AcquireRequest, effects: inout Effects) {
         let index = table.begin(session, request: request, at: effects.context)
         guard !effects.batch.isShuttingDown else { return table[index].abandon(.shutDown, effects: &effects) }
+        if effects.nodes.startingSince != nil, !request.waitsOutQuarantine, firstRequest.flatMap(table.index) == nil {
+            firstRequest = session
+            table[index].outageAllowance.isFirstRequest = true
+        }
         enqueue(index, effects: &effects)
     }
 

@@ -37,6 +37,7 @@ extension NodeAddress {
         self.store = store
         try readPath(of: parts, options: options)
         try readCredentials(of: parts, options: options)
+        isDeclaredDurable = try options.choice(.durable, among: ["true": true, "false": false]) ?? false
         libpqOptions = options.forLibpq
         try readTLS(of: parts, options: options, shared: shared)
         ignoredOptions = options.ignored

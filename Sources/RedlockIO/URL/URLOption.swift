@@ -25,6 +25,8 @@ package struct URLOption: Hashable, Sendable {
         "sentinel-user", "sentinel-username", takes: "NAME", for: [.redis], help: "the user for sentinel-password")
     static let sentinelPassword = URLOption(
         "sentinel-password", takes: "TEXT", for: [.redis], help: "password for the Sentinels, if they have their own")
+    static let durable = URLOption(
+        "durable", takes: "true|false", for: [.redis], help: "restarts keep all keys; see `redlock help quarantine`")
     static let schema = URLOption(
         "schema", "currentSchema", takes: "NAME", for: [.postgreSQL], help: "the table's schema (public)")
 
@@ -55,7 +57,8 @@ package struct URLOption: Hashable, Sendable {
 
     package static let all =
         [
-            user, password, passwordFile, database, sentinelUser, sentinelPassword, schema, tls, tlsMode, authorities,
+            user, password, passwordFile, database, sentinelUser, sentinelPassword, durable, schema, tls, tlsMode,
+            authorities,
             certificate, key, serverName, acceptAnyCertificate, verify, verifyName,
         ] + forLibpq
 }

@@ -14,7 +14,7 @@ struct AppliedSettingsTests {
         configuration.watchesClocks = false
         configuration.fallbackDelay = .seconds(7)
         let settings = configuration.settings
-        #expect(settings.quarantines && settings.quarantineLength == .fixed(.seconds(90)))
+        #expect(settings.quarantines && settings.quarantineLength == .init(.seconds(90)))
         #expect(!settings.watchesClocks && settings.fallbackDelay == .seconds(7))
         #expect(!Redlock.Configuration(quarantine: .off).settings.quarantines)
     }

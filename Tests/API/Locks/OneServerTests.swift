@@ -23,9 +23,41 @@ struct OneServerTests {
         #expect(lease.loss?.code == .lost)
     }
 
-    @Test("after a restart without its keys, the holder keeps its lock, requests fail, and jobs wait for 36 s")
-    func restart() async throws {
-        let nodes = InMemoryNodes(1, clock: clock, keepsKeys: false)
+    @Test("after the restart of a durable node, a request waits for 3 s")
+    func durable() async throws {
+        let nodes = InMemoryNodes(1, clock: clock, durable: true)
+        let redlock = try Redlock(nodes: nodes)
+        try await redlock.withLock("r", waitingUpTo: .zero) { _ in }
+        nodes[0].restart()
+        await clock.advance(by: .seconds(1))
+        let request = immediateTask { try await redlock.withLock("r", waitingUpTo: .zero) { _ in } }
+        await clock.advance(by: .seconds(1))
+        #expect(await redlock.health.waiting == 1)
+        await clock.advance(by: .seconds(2))
+        try await request.value
+    }
+
+    @Test("a wait that its limit ends during a quarantine says when to retry")
+    func limitedWait() async throws {
+        let nodes = InMemoryNodes(1, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        nodes[0].restart()
+        await clock.advance(by: .seconds(1))
+        let request = immediateTask {
+            try await redlock.withWaitsEnding(after: .seconds(2)) {
+                try await redlock.withLock("r", waitingUpTo: .seconds(60)) { _ in }
+            }
+        }
+        await clock.advance(by: .seconds(2))
+        let error = await #expect(throws: RedlockError.self) { try await request.value }
+        #expect((Duration.seconds(33) ... .seconds(34)).contains(error?.retryAfter ?? .zero))
+    }
+
+    @Test(
+        "after a restart, the holder keeps its lock, requests fail, and jobs wait for 36 s",
+        arguments: [(true, false), (false, false), (false, true)])
+    func restart(keepsKeys: Bool, durable: Bool) async throws {
+        let nodes = InMemoryNodes(1, clock: clock, keepsKeys: keepsKeys, durable: durable)
         let lease = try await Redlock(nodes: nodes).acquire("r", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: true)
         let other = try Redlock(nodes: nodes)
         try await other.withLock("s", waitingUpTo: .zero) { _ in }
@@ -34,7 +66,7 @@ struct OneServerTests {
         let error = await #expect(throws: RedlockError.self) {
             try await other.withLock("s", waitingUpTo: .zero) { _ in }
         }
-        #expect(error?.code == .unavailable)
+        #expect(error?.code == .unavailable && error?.retryAfter ?? .zero > .seconds(34))
         let job = immediateTask {
             try await other.once("job", run: "1", waitingUpTo: .zero) { _ in true }
         }

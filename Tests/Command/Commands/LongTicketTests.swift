@@ -8,7 +8,7 @@ import Testing
 @Suite("Tickets that outlast the quarantine", .throttled(.servers))
 struct LongTicketTests {
     @Test(
-        "A server that cannot keep the key gives no ticket, unless the TTL is short or the user has set the quarantine",
+        "A server that cannot keep the key gives no ticket, unless the quarantine covers the TTL or is off",
         arguments: [
             (["--appendonly", "no"], "to disk"), (["--appendfsync", "no"], "to disk"),
             (["--maxmemory", "100mb", "--maxmemory-policy", "volatile-lru"], "can evict"),
@@ -17,7 +17,11 @@ struct LongTicketTests {
         let cluster = try await startCluster(nodes: 1, options: options)
         try await cluster.expect("$ACQUIRE r", exits: 64, saying: reason, "redlock run", "appendonly yes")
         #expect(!cluster.hasKey("r"))
-        try await cluster.expect("$ACQUIRE --ttl 60s short && $ACQUIRE --quarantine 36s chosen")
+        for options in ["--ttl 31s", "--quarantine 66s", "--ttl 30s --quarantine 12s"] {
+            try await cluster.expect("$ACQUIRE \(options) r", exits: 64, saying: "outlasts the quarantine")
+        }
+        try await cluster.expect(
+            "$ACQUIRE --ttl 30s a && $ACQUIRE --ttl 60s --quarantine 66s b && $ACQUIRE --quarantine off c")
     }
 
     @Test(

@@ -24,6 +24,17 @@ struct SQLCommandTests {
         text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
 
+    @Test("redlock init can run side by side on a database without a table", arguments: SQLStore.allCases)
+    func parallelInit(store: SQLStore) async throws {
+        let server = try await store.start()
+        try server.administrate("DROP TABLE redlock")
+        let words = CLI.words(["init", "--never-used"], on: [server.url(user: SQLUser.admin.login)])
+        for process in try (1...6).map({ _ in try Conversation(words) }) {
+            await process.skip(to: "the nodes are ready")
+            await process.expect(exit: 0)
+        }
+    }
+
     @Test("redlock init creates the table once, and a client can lock then", arguments: SQLStore.allCases)
     func initialise(on store: SQLStore) async throws {
         let server = try await store.start()
@@ -35,13 +46,13 @@ struct SQLCommandTests {
         #expect(dry.text.contains(Self.words(in: try #require(try store.table))))
         #expect(!dry.text.contains(SQLUser.admin.password))
 
-        let denied = try await Self.redlock("init", "--node", server.url)
+        let denied = try await Self.redlock("init", "--never-used", "--node", server.url)
         #expect(denied.status == .exited(69))
         let words = store(postgreSQL: "permission denied for schema public", mariaDB: "CREATE command denied")
         #expect(denied.text.contains(words), "\(denied.text)")
 
         for words in ["created", "already exists"] {
-            let made = try await Self.redlock("init", "--node", admin)
+            let made = try await Self.redlock("init", "--never-used", "--node", admin)
             #expect(made.status == .exited(0))
             #expect(made.text.contains(words), "\(made.text)")
         }
@@ -50,7 +61,7 @@ struct SQLCommandTests {
         #expect(run.text == "done")
 
         try server.administrate("BEGIN; UPDATE redlock SET owner = 'redlock table version 0'; COMMIT")
-        let other = try await Self.redlock("init", "--node", admin)
+        let other = try await Self.redlock("init", "--never-used", "--node", admin)
         #expect(other.status == .exited(69))
         #expect(other.text.contains("unknown format"), "\(other.text)")
     }

@@ -113,16 +113,16 @@ struct DiagnosisTests {
     }
 
     @Test(
-        "The doctor names the quarantine that a raised TTL needs",
-        arguments: [(60, nil, nil), (120, nil, nil), (120, 36, 66), (48, 36, 54), (30, 5, nil)]
-            as [(Int64, Int64?, Int?)])
-    func shortQuarantine(ttl: Int64, fixed: Int64?, needed: Int?) {
+        "The doctor warns of a quarantine below 8 s, and names the one that covers a raised TTL",
+        arguments: [(30, 36, nil), (30, 8, nil), (30, 7, "8 s or more"), (60, 36, "--quarantine 66s"), (60, 66, nil)]
+            as [(Int64, Int64, String?)])
+    func quarantineLength(ttl: Int64, length: Int64, advice: String?) {
         var settings = Settings.standard
-        if let fixed { settings.quarantineLength = .fixed(.seconds(fixed)) }
+        settings.quarantineLength = .init(.seconds(length))
         var expected = Expectations()
         expected.policy = Policy(settings, stores: [.redis])
         expected.ttl = .seconds(ttl)
-        let finding = Self.diagnose(3, expected).findings.first { $0.code == .shortQuarantine }
-        #expect(finding?.change == needed.map { "Use the default quarantine in all clients, or set at least \($0) s." })
+        let finding = Self.diagnose(3, expected).findings.first { [.shortQuarantine, .uncoveredTTL].contains($0.code) }
+        #expect(advice.map { finding?.change.contains($0) == true } ?? (finding == nil))
     }
 }

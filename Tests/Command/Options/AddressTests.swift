@@ -30,7 +30,7 @@ struct AddressTests {
     func order() async throws {
         let cluster = try await startCluster(nodes: 1)
         let script = """
-            $R init >/dev/null
+            $R init --never-used >/dev/null
             $RUN r -- sh -c "for n in 1 2 3; do
                 redis-cli -h 127.0.0.2 -p $port client kill type normal >/dev/null
                 until redis-cli -h 127.0.0.2 -p $port client list | grep -q name=redlock; do sleep 0.05; done

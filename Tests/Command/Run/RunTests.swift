@@ -130,7 +130,7 @@ struct RunTests {
         let cluster = try await startCluster(nodes: 1)
         // The shell makes bytes that are not valid text.
         let prefix = #"--key-prefix "$(printf '\377é:')""#
-        try await cluster.expect("$R init \(prefix)")
+        try await cluster.expect("$R init --never-used \(prefix)")
         let program = try cluster.start(#"exec $RUN \#(prefix) r -- sh -c 'echo "$REDLOCK_RESOURCE"; read line'"#)
         #expect(await program.readLine() == "r")
         #expect(cluster.nodes[0].command("EVAL", #"return redis.call('EXISTS', '\255é:r')"#, "0") == .integer(1))

@@ -203,7 +203,7 @@ struct ReclaimTests {
     @Test(
         "A reclaim that is answered after the quarantine counts only if the key had survived", arguments: [false, true])
     func lateAnswer(hasSurvived: Bool) {
-        QuarantineTests.play({ $0.quarantineLength = .fixed(.seconds(3)) }) { script in
+        QuarantineTests.play({ $0.quarantineLength = .init(.seconds(3)) }) { script in
             script.acquire(autoRenew: true)
             script.run(for: .seconds(1))
             if !hasSurvived { script.expireKeys(on: 0) }

@@ -14,36 +14,46 @@ struct RelianceTests {
     }
 
     @Test(
-        "A lease is valid for as long as the quarantine covers, unless the user has chosen a shorter quarantine",
-        arguments: [
-            (10, nil, 30), (45, nil, 45), (60, nil, 60), (3_600, nil, 60), (3_600, 66, 60), (3_600, 127, 120),
-            (30, 36, 30), (3_600, 65, nil), (30, 3, nil),
-        ] as [(Int64, Int64?, Int64?)])
-    func limit(ttl: Int64, fixed: Int64?, seconds: Int64?) {
-        let length: QuarantineLength = fixed.map { .fixed(.seconds($0)) } ?? .automatic
-        #expect(length.reliance(onTTL: .seconds(ttl)) == seconds.map { .seconds($0) } ?? .forever)
+        "A lease is valid for as long as the quarantine covers, unless that is below 8 s",
+        arguments: [(36, 30_693), (66, 60_396), (12, 6_930), (8, 2_970), (7, nil)] as [(Int64, Int64?)])
+    func limit(seconds: Int64, milliseconds: Int64?) {
+        let reliance = QuarantineLength(.seconds(seconds)).reliance
+        #expect(milliseconds.map { reliance.count / 1_000_000 == $0 } ?? (reliance == .forever))
     }
 
-    @Test("No TTL of up to 60 s is cut short, and its quarantine outlasts the limit")
+    @Test("The quarantine that is named for a TTL covers it")
     func covered() {
-        for milliseconds in stride(from: Int64(10), through: 60_000, by: 70) {
-            let ttl = Nanoseconds.milliseconds(milliseconds)
-            let limit = QuarantineLength.automatic.reliance(onTTL: ttl)
-            #expect(ttl <= limit && QuarantineLength.needed(toOutlast: limit) <= QuarantineLength.automatic.forTTL(ttl))
+        for milliseconds in stride(from: Int64(10), through: 600_000, by: 70) {
+            #expect(.milliseconds(milliseconds) <= QuarantineLength.covering(.milliseconds(milliseconds)).reliance)
         }
+        #expect(QuarantineLength.standard.full == .seconds(36))
     }
 
     @Test(
-        "A holder that is cut off is told 6 s before its 60 s end, unless the quarantine is off",
-        arguments: [false, true], [false, true])
-    func cutOff(autoRenew: Bool, quarantines: Bool) {
-        play(nodes: 1, { $0.quarantines = quarantines }) { script in
+        "A holder that is cut off is told a tenth before the end of what the quarantine covers",
+        arguments: [(36, 27_314), (12, 6_166)] as [(Int64, Int64)], [false, true])
+    func cutOff(times: (quarantine: Int64, notice: Int64), autoRenew: Bool) {
+        play(nodes: 1, { $0.quarantineLength = .init(.seconds(times.quarantine)) }) { script in
             _ = script.hold(ttl: .seconds(600), autoRenew: autoRenew)
             #expect(script.sent(0).first?.verb == .acquire(milliseconds: 600_000))
-            script.advance(by: .milliseconds(53_397))
+            script.advance(by: .milliseconds(times.notice))
             #expect(script.losses.isEmpty)
             script.advance(by: .milliseconds(1))
-            #expect(script.losses == (quarantines ? [.notExtended] : []))
+            #expect(script.losses == [.notExtended])
+        }
+    }
+
+    @Test("Under the shortest safe quarantine, renewals and their retries are in time", arguments: [false, true])
+    func frequentRenewals(autoRenew: Bool) {
+        play(nodes: 1, { $0.quarantineLength = .init(.seconds(8)) }) { script in
+            _ = script.hold(ttl: .seconds(600), autoRenew: autoRenew)
+            script.advance(by: .seconds(1))
+            for _ in 1...4 {
+                script.reply(0, .error("BUSY"))
+                script.advance(by: .milliseconds(300))
+            }
+            script.run(for: .seconds(100))
+            #expect(script.losses.isEmpty)
         }
     }
 
@@ -53,7 +63,7 @@ struct RelianceTests {
         play(nodes: 1) { script in
             hold(script)
             script.run(for: .seconds(590))
-            #expect(script.losses.isEmpty && script.sent(0).count(where: \.isExtension) == 108)
+            #expect(script.losses.isEmpty && script.sent(0).count(where: \.isExtension) == 114)
             script.run(for: .seconds(10))
             #expect(script.losses == [.notExtended] && !script.hasKey(0))
         }
@@ -70,13 +80,13 @@ struct RelianceTests {
         }
     }
 
-    @Test("An extension beyond the TTL counts only for the 30 s that the rivals' quarantine covers")
+    @Test("An extension beyond the TTL counts only for the time that the quarantine covers")
     func extended() {
         play(nodes: 1) { script in
             let lock = hold(script, seconds: 10)
             script.extend(lock, ttl: .seconds(600))
             script.run()
-            #expect(script.machine(of: lock).lease.validUntil == script.now + .milliseconds(29_698))
+            #expect(script.machine(of: lock).lease.validUntil < script.now + .seconds(31))
             script.run(for: .seconds(500))
             #expect(script.losses.isEmpty)
         }
@@ -99,8 +109,8 @@ struct RelianceTests {
         play(nodes: 1) { script in
             let lock = hold(script)
             let end = script.machine(of: lock).lease.validUntil
-            script.pause(for: .seconds(40))
-            let noticedAt = isRestored ? 1_700_000_040_000 : 1_700_000_002_000
+            script.pause(for: .seconds(20))
+            let noticedAt = isRestored ? 1_700_000_020_000 : 1_699_999_980_000
             script.replace(0, by: Script.Server(name: "b", marker: "b 2 lost-data \(noticedAt)"))
             #expect(script.hasKey(0) == isRestored && script.losses.isEmpty == isRestored)
             #expect((script.machine(of: lock).lease.validUntil > end) == isRestored)

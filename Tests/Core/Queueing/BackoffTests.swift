@@ -18,7 +18,7 @@ struct BackoffTests {
 
     @Test("With a short quarantine, a node is dialled at least three times before the quarantine can end")
     func shortQuarantine() {
-        play(nodes: 1, { $0.quarantineLength = .fixed(.milliseconds(1_200)) }) { script in
+        play(nodes: 1, { $0.quarantineLength = .init(.milliseconds(1_200)) }) { script in
             for _ in 0..<12 {
                 script.awaitDial(0)
                 script.disconnect(0)

@@ -8,7 +8,7 @@ import Testing
 struct OutageAllowanceTests {
     /// Plays a script to a client with a quarantine of 3 s, which its requests wait out.
     private func play(nodes: Int = 1, script: (Script) -> Void) {
-        QuarantineTests.play(nodes: nodes, { $0.quarantineLength = .fixed(.seconds(3)) }) {
+        QuarantineTests.play(nodes: nodes, { $0.quarantineLength = .init(.seconds(3)) }) {
             $0.run(for: .seconds(1))
             script($0)
         }

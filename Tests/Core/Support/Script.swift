@@ -5,7 +5,7 @@ import Testing
 
 /// Plays a script to an engine, and checks at its end that every caller got its answer: see ``Script/finish()``.
 ///
-/// The client has the default settings, and the servers are prepared as by `redlock init`.
+/// The client has the default settings, and the servers are prepared as by `redlock init --never-used`.
 ///
 /// - Parameter stores: Repeated until every node has one.
 func play(
@@ -86,6 +86,7 @@ final class Script {
         var replicas: ServerInfo.Replicas?
         var uptime: Nanoseconds?
         var evictions: Int64?
+        var durability: ServerInfo.Durability?
     }
 
     private struct Account {
@@ -346,6 +347,7 @@ extension Script {
         serverInfo.replicas = server.replicas
         serverInfo.uptime = server.uptime
         serverInfo.evictions = server.evictions
+        serverInfo.durability = server.durability
         return .server(serverInfo)
     }
 
@@ -866,7 +868,7 @@ extension Grant {
 
 extension Settings {
     /// Sets a quarantine so long that a lease is valid for its whole TTL, for scripts that must not meet a renewal.
-    static func coverLongTTLs(_ settings: inout Settings) { settings.quarantineLength = .fixed(.seconds(86_400)) }
+    static func coverLongTTLs(_ settings: inout Settings) { settings.quarantineLength = .init(.seconds(86_400)) }
 }
 
 extension Policy {

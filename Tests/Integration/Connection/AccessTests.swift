@@ -91,7 +91,8 @@ struct AccessTests {
         cluster.onAll("ACL", "SETUSER", "default", "off")
         let settings = "export REDLOCK_NODES=\(urls[0]) REDLOCK_KEY_PREFIX=lock:"
         let job = try cluster.start(
-            "\(settings); $R init; exec $RUN --every 1d report -- sh -c 'echo runs $REDLOCK_RUN; exec sleep 600'")
+            "\(settings); $R init --never-used; exec $RUN --every 1d report -- sh -c 'echo runs $REDLOCK_RUN; exec sleep 600'"
+        )
         await job.skip(to: "runs ")
         try await cluster.expect(
             """

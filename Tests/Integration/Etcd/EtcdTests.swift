@@ -473,7 +473,7 @@ struct EtcdTests {
             if case .exited(let status) = outcome.status { return (text, Int(status)) }
             return (text, -1)
         }
-        let made = try await redlock("init", "--node", server.url)
+        let made = try await redlock("init", "--never-used", "--node", server.url)
         #expect(made == ("\(server.name): declared empty; ready to grant locks", 0))
         let doctor = try await redlock("doctor", "--time-limit", "20s", "--node", server.url)
         #expect(doctor.status == 0)

@@ -76,7 +76,9 @@ struct Failover: Sendable {
         let deployment = try await topology.start(network)
         let proxy = try publishAddress(of: deployment, in: network)
         let initialization = try await Programs.run(
-            network.launcher(group: network.rivals) + [Programs.redlock, "init", "--node", deployment.url])
+            network.launcher(group: network.rivals) + [
+                Programs.redlock, "init", "--never-used", "--node", deployment.url,
+            ])
         try check(initialization.status == .exited(0), else: "init failed: \(initialization.lines)")
 
         func rival(_ role: String, connectsFirst: Bool) throws -> Contender {

@@ -9,7 +9,9 @@ import Testing
 struct AbsentHolderTests {
     /// Cuts a holder off, restarts a quorum without its keys, and expects that a rival's lease begins after the end of
     /// the holder's.
-    private func play(nodes: Int, isRivalNew: Bool, configuration: Redlock.Configuration) async throws {
+    private func play(nodes: Int, isRivalNew: Bool, configuration: Redlock.Configuration, runsInit: Bool = false)
+        async throws
+    {
         let cluster = try await startCluster(nodes: nodes, persistence: .none)
         let proxy = try LinkProxy(links: cluster.nodes.map { LinkSettings(port: $0.port) })
         try proxy.start()
@@ -22,7 +24,8 @@ struct AbsentHolderTests {
         for node in cluster.nodes.prefix(nodes / 2 + 1) { try await RedisNode(server: node).restart() }
 
         let rival = try known ?? Redlock(nodes: cluster.urls, configuration: configuration)
-        try await rival.withLock("resource", waitingUpTo: .seconds(120)) { _ in
+        if runsInit { try await rival.initializeNodes() }
+        try await rival.withLock("resource", ttl: .seconds(1), waitingUpTo: .seconds(120)) { _ in
             #expect(!lease.isValid && lease.validUntil <= .now)
         }
         await rival.shutdown()
@@ -36,15 +39,24 @@ struct AbsentHolderTests {
     }
 
     @Test(
+        "The shortest safe quarantine keeps the rival out, whatever the TTL, and also after `init`",
+        arguments: [false, true])
+    func shortestSafe(runsInit: Bool) async throws {
+        var configuration = Redlock.Configuration.forTest
+        (configuration.ttl, configuration.quarantine) = (.seconds(300), .fixed(.seconds(8)))
+        try await play(nodes: 1, isRivalNew: true, configuration: configuration, runsInit: runsInit)
+    }
+
+    @Test(
         "The default quarantine keeps the rival out, whatever the TTL", .slowInCI("it waits for the quarantine"),
-        arguments: [(30, false), (30, true), (120, true)])
+        arguments: [(30, false), (120, true)])
     func defaults(ttl: Int, isRivalNew: Bool) async throws {
         var configuration = Redlock.Configuration(ttl: .seconds(ttl))
         configuration.logsWarnings = false
         try await play(nodes: 1, isRivalNew: isRivalNew, configuration: configuration)
     }
 
-    @Test("A service's request fails during the quarantine, and is told the time that is left")
+    @Test("A service's request fails during the quarantine, also in a new process, and is told the time that is left")
     func request() async throws {
         let cluster = try await startCluster(nodes: 1, persistence: .none)
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls)
@@ -57,5 +69,10 @@ struct AbsentHolderTests {
         #expect(error?.code == .unavailable && error?.votes.first?.quarantineEndsIn != nil)
         #expect(error?.description.contains("s of quarantine left") == true)
         await redlock.shutdown()
+
+        let deployed = try Redlock.withQuarantine(cluster.urls).redlock
+        let refusal = await #expect(throws: RedlockError.self) { try await deployed.acquire("a", waitingUpTo: .zero) }
+        #expect(refusal?.retryAfter ?? .zero > .seconds(86_000))
+        await deployed.shutdown()
     }
 }

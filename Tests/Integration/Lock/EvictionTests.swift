@@ -34,6 +34,19 @@ struct EvictionTests {
         await redlock.shutdown()
     }
 
+    @Test("An eviction is noticed just after it was enabled, and the doctor then counts no vote")
+    func justEnabled() async throws {
+        let cluster = try await startCluster(nodes: 1, persistence: .none)
+        let (redlock, _) = try Redlock.withQuarantine(cluster.urls)
+        #expect(await redlock.answer() == "granted")
+        cluster.nodes[0].command("CONFIG", "SET", "maxmemory-policy", "volatile-lru")
+        evict(on: cluster.nodes[0])
+        #expect(await redlock.answer().contains("its memory"))
+        await redlock.shutdown()
+        evict(on: cluster.nodes[0])
+        try await cluster.expect("$R doctor", exits: 69, saying: "has evicted keys")
+    }
+
     @Test("A holder restores its key after each eviction")
     func holder() async throws {
         let cluster = try await startCache()
@@ -53,7 +66,7 @@ struct EvictionTests {
         let cluster = try await startCache()
         evict(on: cluster.nodes[0])
         cluster.nodes[0].command("DEL", "redlock:node")
-        try await cluster.expect("$R init", exits: 69, saying: "evicted keys")
+        try await cluster.expect("$R init --never-used", exits: 69, saying: "evicted keys")
         #expect(try await Redlock.firstAnswer(of: cluster.urls[0]).contains("has evicted keys"))
     }
 

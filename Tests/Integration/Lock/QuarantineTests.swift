@@ -16,7 +16,7 @@ struct QuarantineTests {
         try await nodes[0].restart()
         let (redlock, _) = try nodes.observed { $0.quarantine = .endless }
         #expect(
-            await redlock.answer().contains("run `redlock init`"))
+            await redlock.answer().contains("is new"))
         await redlock.shutdown()
     }
 

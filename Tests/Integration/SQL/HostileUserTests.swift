@@ -43,7 +43,7 @@ struct HostileUserTests {
     }
 
     private static func initialize(_ url: String) async throws -> String {
-        try await CLI.run(["init", "--node", url]).lines.joined()
+        try await CLI.run(["init", "--never-used", "--node", url]).lines.joined()
     }
 
     @Test("Another role's table of the same name is not used, even if it comes first in search_path")

@@ -59,7 +59,7 @@ struct SharedDatabaseTests {
             """)
         for (user, succeeds) in [("first", true), ("second", roles.trustsOwner), ("first", true)] {
             let url = server.url(user: "\(user):secret")
-            let outcome = try await CLI.run(["init", "--node", url])
+            let outcome = try await CLI.run(["init", "--never-used", "--node", url])
             #expect((outcome.status == .exited(0)) == succeeds, "\(user): \(outcome.lines)")
             let run = try await CLI.run(["run", "--node", url, "job", "--", "true"])
             #expect(run.status == .exited(0), "\(user): \(run.lines)")

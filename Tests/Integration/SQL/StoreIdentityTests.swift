@@ -29,15 +29,16 @@ struct StoreIdentityTests {
     func besideUsedNode(on store: OtherStore) async throws {
         let used = try await startCluster(nodes: 1)
         let server = try await store.start(isInitialized: false)
-        try await used.expect("$R init --node '\(used.urls[0])' --node '\(server.url)'", exits: 69, saying: "been used")
+        try await used.expect(
+            "$R init --never-used --node '\(used.urls[0])' --node '\(server.url)'", exits: 69, saying: "been used")
         #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
     }
 
     @Test("A store without a marker is quarantined until `init` has run", arguments: OtherStore.all)
     func withoutMarker(on store: OtherStore) async throws {
         let server = try await store.start(isInitialized: false)
-        #expect(try await Redlock.firstAnswer(of: server.url).contains("run `redlock init`"))
-        #expect(try await CLI.run(["init", "--node", server.url]).status == .exited(0))
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("is new"))
+        #expect(try await CLI.run(["init", "--never-used", "--node", server.url]).status == .exited(0))
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
     }
 

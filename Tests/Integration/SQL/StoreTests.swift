@@ -239,7 +239,7 @@ struct SQLNodeTests {
         let server = try await store.start()
         try server.administrate("DELETE FROM redlock")
         #expect(try await Redlock.firstAnswer(of: server.url).contains("run `redlock init` to repair it"))
-        #expect(try await CLI.run(["init", "--node", server.url]).status == .exited(0))
+        #expect(try await CLI.run(["init", "--quarantine", "1s", "--node", server.url]).status == .exited(0))
         #expect(try server.administrate("SELECT holder FROM redlock") == "restored")
         #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
     }

@@ -19,7 +19,7 @@ struct ClusterTests {
         try await cluster.expect(
             """
             set -e; export REDLOCK_PARTITIONS=\(partitions)
-            $R init
+            $R init --never-used
             for i in $(seq 30); do $R run --node-timeout 10s -n job$i -- true; done
             for kind in --shared '--permits 3' --fencing '--at-least 10ms'; do $RUN $kind 'a}b' -- true; done
             $RUN --fencing '{x}a' '{x}b' -- true
@@ -164,7 +164,7 @@ struct ClusterTests {
     func partitions() async throws {
         let cluster = try await LocalShards.start(isInitialized: false)
         cluster.servers.onAll("CONFIG", "SET", "cluster-require-full-coverage", "no")
-        try await cluster.expect("$R init --partitions 12")
+        try await cluster.expect("$R init --never-used --partitions 12")
         #expect(
             cluster.servers.nodes.map { $0.command("KEYS", "*redlock:node").map { "\($0)".count { $0 == "{" } } } == [
                 4, 4, 4,
@@ -198,7 +198,7 @@ struct ClusterTests {
     func otherCount(first: Int, second: Int) async throws {
         let cluster = try await LocalShards.start(shards: 2, isInitialized: false)
         try await cluster.expect(
-            "$R status $LOOK --partitions 7 r; $R doctor --partitions 7; $R init --partitions \(first) && $RUN --partitions \(first) r -- true"
+            "$R status $LOOK --partitions 7 r; $R doctor --partitions 7; $R init --never-used --partitions \(first) && $RUN --partitions \(first) r -- true"
         )
         for line in ["$RUN -n", "$R status $LOOK"] {
             try await cluster.expect(

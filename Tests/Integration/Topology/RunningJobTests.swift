@@ -33,7 +33,7 @@ struct RunningJobTests {
         let (urls, happen) = try await servers(for: event)
         let nodes = "REDLOCK_NODES=\(urls.joined(separator: ","))"
         let redlock = ["env", nodes, Programs.redlock]
-        #expect(try await Programs.run(redlock + ["init"]).status == .exited(0), "\(event)")
+        #expect(try await Programs.run(redlock + ["init", "--never-used"]).status == .exited(0), "\(event)")
         let work = "trap 'exit 0' TERM; echo started; while :; do sleep 0.1; done"
         let job = try Conversation(redlock + ["run", "job", "--", "sh", "-c", work])
         await job.skip(to: "started")

@@ -17,7 +17,7 @@ struct SentinelTests {
     func subcommands() async throws {
         let set = try await LocalSentinels.start()
         try await set.expect(
-            "set -e; $R init; t=$($ACQUIRE --ttl 60s --fencing held); $R status $LOOK --prefix h; "
+            "set -e; $R init --never-used; t=$($ACQUIRE --ttl 60s --fencing held); $R status $LOOK --prefix h; "
                 + "$R break $LOOK -y --owner ${t:9:8} held; "
                 + "$R admin forget-counters --older-than 1h; $R doctor --time-limit 60s || test $? = 1",
             saying: "held", "1 counters", "a set of Sentinels",

@@ -10,6 +10,8 @@ import Testing
 struct MarkerCheckTests {
     private static let acquire = Command.Operation.verb(.acquire(milliseconds: 1))
     private static let marker = Reply.text("record")
+    /// The statistics of a server that does not count evictions.
+    private static let stats = Reply.text("")
 
     private var reader = AnswerReader()
     private var answers: [Answer] = []
@@ -43,17 +45,13 @@ struct MarkerCheckTests {
         answers = []
     }
 
-    @Test("The evictions are read only on a server that can evict", arguments: ["noeviction", "volatile-lru"])
+    @Test("An eviction discards a grant whatever the server's policy was", arguments: ["noeviction", "volatile-lru"])
     mutating func readsEvictions(policy: String) throws {
         write(.ask(.identity))
         try receiveProbe(marker: Self.marker, evictions: 3, policy: policy)
         write(Self.acquire)
-        try receive(.ok, Self.marker)
-        if policy != "noeviction" {
-            #expect(answers.count == 1)
-            try receive(Self.stats(evictions: 3))
-        }
-        #expect(answers.last == .granted)
+        try receive(.ok, Self.marker, Self.stats(evictions: 4))
+        #expect(answers.last?.errorKind != nil)
     }
 
     @Test("After an eviction, only the answers that a lost key could explain fail, even if the marker has changed")
@@ -103,7 +101,7 @@ struct MarkerCheckTests {
             .verb(.release()))
         try receive(.error("ERR first"), .ok, .integer(0), .integer(1))
         #expect(answers == [.failed(.other, "ERR first")])
-        try receive(Self.marker)
+        try receive(Self.marker, Self.stats)
         #expect(answers.dropFirst() == [.granted, .refused(), .released])
     }
 
@@ -111,10 +109,10 @@ struct MarkerCheckTests {
     mutating func pipelined() throws {
         write(Self.acquire)
         write(.verb(.release()))
-        try receive(.ok, Self.marker, .integer(1))
+        try receive(.ok, Self.marker, Self.stats, .integer(1))
         #expect(answers == [.granted])
         write(.verb(.extend(milliseconds: 1)))
-        try receive(Self.marker, .integer(0), Self.marker)
+        try receive(Self.marker, Self.stats, .integer(0), Self.marker, Self.stats)
         #expect(answers == [.granted, .released, .missing])
     }
 
@@ -123,7 +121,7 @@ struct MarkerCheckTests {
         arguments: [Reply.null, .text("other"), .error("LOADING")])
     mutating func changed(marker: Reply) throws {
         write(Self.acquire)
-        #expect(throws: ReplyReader.ProtocolError.markerChanged) { try receive(.ok, marker) }
+        #expect(throws: ReplyReader.ProtocolError.markerChanged) { try receive(.ok, marker, Self.stats) }
         #expect(answers.isEmpty)
     }
 
@@ -133,7 +131,7 @@ struct MarkerCheckTests {
         write()
         try receive(.list([1, 0, 0].map { .integer($0) }))
         #expect(answers.isEmpty)
-        try receive(Self.marker)
+        try receive(Self.marker, Self.stats)
         #expect(answers == [.released, .missing, .missing])
     }
 

@@ -30,7 +30,7 @@ struct ShardUse {
         var configuration = Redlock.Configuration()
         configuration.partitions = Self.partitions
         return try await withRedlock([cluster.url], configuration) { partitioned in
-            try await partitioned.initializeNodes()
+            try await partitioned.initializeNodes(neverUsed: true)
             return try await withRedlock(single.urls) { plain in
                 let loads = [partitioned, plain].map { LibraryLoad(redlock: $0, keyPrefix: "shards:") }
                 // Connect every partition before the measurement.

@@ -45,7 +45,7 @@ struct Demo {
         transcript.introduce(cluster, resource: resource, ttl: ttl)
 
         let anna = try Contender("Anna", cluster: cluster, transcript: transcript)
-        try await anna.redlock.initializeNodes()
+        try await anna.redlock.initializeNodes(neverUsed: true)
         let bert = try Contender("Bert", cluster: cluster, transcript: transcript)
         try await play(cluster, transcript: transcript, anna, bert)
         await anna.redlock.shutdown()
@@ -57,7 +57,8 @@ struct Demo {
     private static func play(
         _ cluster: LocalCluster, transcript: Transcript, _ anna: Contender, _ bert: Contender
     ) async throws {
-        transcript.announce("The new servers are initialized, as by `redlock init`, so Anna gets the lock at once.")
+        transcript.announce(
+            "The new servers are initialized, as by `redlock init --never-used`, so Anna gets the lock at once.")
         let annasWork = Task { await anna.work(for: .seconds(60), waitingUpTo: .seconds(20)) }
         await transcript.waitForHolder()
         transcript.announce("Anna works. Bert requests the lock too, and has to wait.")

@@ -1,7 +1,7 @@
 import RedlockCore
 
 /// Checks the rules for a node that may have lost locks. During the node's quarantine, its grants must not count. An
-/// attempt must not take 3 s or as long as a fixed quarantine, or count the vote of a primary that was replaced a whole
+/// attempt must not exceed its time limit, or count the vote of a primary that was replaced a whole
 /// quarantine ago.
 ///
 /// Every grant is checked, whether or not another client holds the lock, and no fault can excuse a violation.
@@ -12,7 +12,7 @@ struct QuarantineRule: Monitor {
         else { return }
         let client = run.clients[lease.client]
         let length = lease.grantedOnClock - run[attempt: attempt].began
-        if length.count >= run.options.fixedQuarantine(of: lease.client) ?? 3 * Format.second {
+        if length.count >= run.options.attemptLimit(of: lease.client) {
             findings.violate(
                 .quarantine,
                 message:
@@ -23,7 +23,7 @@ struct QuarantineRule: Monitor {
         let replaced = client.nodes.filter { node in
             run.promises[attempt, on: node].isByDeposed
                 && run.visibleDeposal(of: node, for: lease.client).map {
-                    $0 + client.shortestQuarantine <= lease.grantedOnClock
+                    $0 + client.quarantine <= lease.grantedOnClock
                 } == true
         }
         let granting = client.nodes.filter { run.promises[attempt, on: $0].standing != nil }

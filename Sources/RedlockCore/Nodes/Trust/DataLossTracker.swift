@@ -10,6 +10,9 @@
 ///
 /// The quarantine starts when the first client notices the loss. That client stores the time in the ``DataLossMarker``.
 /// The server's uptime cannot be used instead: an old primary may renew leases until clients reach its successor.
+///
+/// A server that the operator has declared durable loses nothing in a restart. If it passes the checks before and after
+/// the restart, has kept its marker, and was not in a full quarantine, it pauses only for holders to check their keys.
 struct DataLossTracker: Sendable {
     /// The cause of a data loss, and when it was noticed on this client's clock.
     struct DataLoss: Hashable, Sendable {
@@ -24,9 +27,11 @@ struct DataLossTracker: Sendable {
     /// The node's last data loss, from which this client measures the quarantine. Its `noticedAt` errs on the late
     /// side, so that the quarantine never ends too early. Set even if the marker could not be stored.
     private(set) var loss = DataLoss()
-    /// The time from which other clients measure the quarantine. A holder must restore its key before that quarantine
-    /// ends, so this time errs on the early side.
-    private(set) var sharedStart = Instant.distantPast
+    /// The time at which the quarantine ends for other clients. A holder must restore its key before then, so this time
+    /// errs on the early side.
+    private(set) var sharedEnd = Instant.distantPast
+    /// Whether the latest new connection has confirmed the server's ``ServerInfo/durability``; nil before the first.
+    var isDurable: Bool?
     /// The ID of the last ``DataLossMarker`` that this client tried to store; nil once the node has a valid marker.
     private(set) var proposedID: UInt64?
     /// Whether the node denies this client permission to store a ``DataLossMarker``. Locking may still be allowed.
@@ -36,11 +41,14 @@ struct DataLossTracker: Sendable {
     var writeError: String?
 
     /// The latest quarantine, even if it has already ended.
-    func quarantine(lasting length: Nanoseconds) -> Quarantine {
-        let hasEvicted = loss.cause == .lostData && seen?.evictions ?? 0 > 0
-        return Quarantine(
-            hasEvicted ? .eviction : .dataLoss(loss.cause), since: loss.noticedAt, until: loss.noticedAt + length)
+    func quarantine(_ policy: Policy) -> Quarantine {
+        Quarantine(hasEvicted ? .eviction : .dataLoss(loss.cause), since: loss.noticedAt, until: end(policy))
     }
+
+    /// The time at which the latest quarantine ends for this client.
+    func end(_ policy: Policy) -> Instant { loss.noticedAt + policy.quarantine.after(loss.cause) }
+
+    var hasEvicted: Bool { loss.cause == .lostData && seen?.evictions ?? 0 > 0 }
 
     /// Whether `info` shows the same server as last time, with no data lost since then.
     func isUnchanged(_ info: ServerInfo) -> Bool {
@@ -59,13 +67,22 @@ struct DataLossTracker: Sendable {
         let isNew = !isUnchanged(info) || (isHandshake && info.incarnation == nil)
         let before = exchange(&seen, with: info)
         if isNew, before != nil { changeSeenAt = context.now }
-        guard context.policy.quarantines else { return }
+        let policy = context.policy
+        guard policy.quarantines else { return }
 
-        if let (marker, age) = info.validMarker(context.policy) {
-            sharedStart = marker.cause == .declaredEmpty ? .distantPast : askedAt - age
+        let wasDurable = isDurable ?? true
+        if isHandshake { isDurable = info.durability == .confirmed }
+        // The brief quarantine never replaces a full one that is still running.
+        let isInFullQuarantine = loss.cause > .durableRestart && context.now < end(policy)
+        let mayBeBrief = isHandshake && wasDurable && isDurable == true && !isInFullQuarantine
+
+        if let (marker, age) = info.validMarker(policy) {
+            share(marker.cause, since: askedAt - age, policy: policy)
             let stored = DataLoss(cause: marker.cause, noticedAt: context.now - age)
-            if isNew, before != nil {
-                recordChange(storedAs: stored, lastContact: lastContact, at: context.now)
+            if isNew {
+                recordChange(
+                    storedAs: stored, lastContact: before == nil ? nil : lastContact, mayBeBrief: mayBeBrief,
+                    at: context.now)
             } else {
                 merge(stored, isFromAnotherClient: before?.ownMarker == nil && marker.id != proposedID)
             }
@@ -73,29 +90,45 @@ struct DataLossTracker: Sendable {
             proposedID = nil
             return
         }
-        let wasOverwritten = info.marker != nil && info.marker != before?.marker
-        let isNewLoss = isNew || wasOverwritten
+        let isNewLoss = isNew || info.marker != before?.marker
         // Restart the quarantine if this client's data-loss marker is missing. The node has either rejected the marker
         // or been flushed again, so the keys that holders reclaimed may be missing too.
         let isProposalMissing = proposedID != nil && !isMarkerDenied
-        if isNewLoss || isProposalMissing {
-            let cause = isNewLoss ? info.causeOfLoss(wasKnown: before != nil) : loss.cause
-            loss = DataLoss(cause: cause, noticedAt: context.now)
-            sharedStart = askedAt
+        guard isNewLoss || isProposalMissing else { return }
+        let cause =
+            isNewLoss ? info.causeOfLoss(wasKnown: before != nil, mayBeBrief: mayBeBrief, policy: policy) : loss.cause
+        loss = DataLoss(cause: cause, noticedAt: context.now)
+        share(cause, since: askedAt, policy: policy)
+    }
+
+    /// Records the quarantine that other clients apply. Their clocks may run fast, so the allowed drift is subtracted.
+    private mutating func share(_ cause: DataLossMarker.Cause, since start: Instant, policy: Policy) {
+        let length = policy.quarantine.after(cause)
+        sharedEnd = cause == .declaredEmpty ? .distantPast : start + (length - policy.drift(of: length))
+    }
+
+    /// Takes in the marker of a server that this client sees for the first time, or whose process or data has changed.
+    ///
+    /// The marker normally gives the start of the quarantine. But a marker older than `lastContact` describes an
+    /// earlier loss, so a full quarantine then starts now.
+    ///
+    /// - Parameter lastContact: The time at which this client last reached the previous server; nil if there was none.
+    private mutating func recordChange(
+        storedAs stored: DataLoss, lastContact: Instant?, mayBeBrief: Bool, at now: Instant
+    ) {
+        if let lastContact, stored.noticedAt < lastContact {
+            loss = DataLoss(cause: max(stored.cause, .lostData), noticedAt: now)
+        } else if stored.cause == .durableRestart ? !mayBeBrief : lastContact != nil {
+            loss = DataLoss(cause: max(stored.cause, .lostData), noticedAt: stored.noticedAt)
+        } else if stored.cause != .declaredEmpty {
+            loss = stored
         }
     }
 
-    /// Starts a quarantine because a known server or its data has changed. The data-loss marker normally gives the
-    /// start. But a marker older than `lastContact` describes an earlier loss, so the quarantine then starts now.
-    private mutating func recordChange(storedAs stored: DataLoss, lastContact: Instant, at now: Instant) {
-        let start = stored.noticedAt < lastContact ? now : stored.noticedAt
-        loss = DataLoss(cause: max(stored.cause, .lostData), noticedAt: start)
-    }
-
-    /// Takes in the marker of a server that this client sees for the first time, or that has not changed.
+    /// Takes in the marker of a server that has not changed.
     private mutating func merge(_ stored: DataLoss, isFromAnotherClient: Bool) {
         if stored.cause == .declaredEmpty {
-            // `redlock init` ends the quarantine of a new server, but not one that follows a loss.
+            // `redlock init --never-used` ends the quarantine of a new server, but not one that follows a loss.
             if loss.cause == .firstUse { loss = DataLoss() }
         } else if isFromAnotherClient {
             // Another client stored its marker first. Use the worse cause and the later time of the two observations.
@@ -104,15 +137,15 @@ struct DataLossTracker: Sendable {
     }
 
     /// Returns the ``DataLossMarker`` to store, if the one that was last seen is invalid or hides a known loss.
-    mutating func proposeMarker(at context: inout Context) -> DataLossMarker? {
-        guard context.policy.quarantines, let seen, let clock = seen.clock else { return nil }
-        guard var marker = seen.validMarker(context.policy)?.marker else {
-            let proposal = DataLossMarker(for: seen, random: context.random(), cause: loss.cause, noticedAt: clock)
+    mutating func proposeMarker(policy: Policy, random: () -> UInt64) -> DataLossMarker? {
+        guard policy.quarantines, let seen, let clock = seen.clock else { return nil }
+        guard var marker = seen.validMarker(policy)?.marker else {
+            let proposal = DataLossMarker(for: seen, random: random(), cause: loss.cause, noticedAt: clock)
             proposedID = proposal.id
             return proposal
         }
-        // A new process may have taken the emptied server for a new one. Correct that, so that `redlock init` refuses.
-        guard seen.looksNew, loss.cause > .firstUse else { return nil }
+        // A new process may have taken the emptied server for a new one. Correct that, so that `--never-used` is refused.
+        guard marker.cause == .firstUse, loss.cause > .firstUse, seen.looksNew(policy) else { return nil }
         marker.cause = loss.cause
         return marker
     }
@@ -123,36 +156,33 @@ extension ServerInfo {
     /// current run of the server (its ``ServerInfo/incarnation``).
     ///
     /// A marker dated in the future is invalid. Such a date appears when the server's clock is set back, and would make
-    /// every new process wait until that date.
+    /// every new process wait until that date. Nobody waits for a node that was declared empty.
     fileprivate func validMarker(_ policy: Policy) -> (marker: DataLossMarker, age: Nanoseconds)? {
-        guard let marker = ownMarker, let clock, marker.noticedAt <= clock + policy.reaction else { return nil }
+        guard let marker = ownMarker, let clock,
+            marker.noticedAt <= clock + policy.reaction || marker.cause == .declaredEmpty
+        else { return nil }
         return (marker, max(clock - marker.noticedAt, .zero))
     }
 
     /// Infers the cause of the data loss for a node that has no valid marker.
     ///
-    /// - Parameter wasKnown: Whether this client has used the node before.
-    fileprivate func causeOfLoss(wasKnown: Bool) -> DataLossMarker.Cause {
-        guard let marker else { return wasKnown || !looksNew ? .lostData : .firstUse }
-        return DataLossMarker(marker) == nil ? .restored : .lostData
+    /// - Parameters:
+    ///   - wasKnown: Whether this client has used the node before.
+    ///   - mayBeBrief: Whether this client has no reason to doubt that a restart keeps the server's keys.
+    fileprivate func causeOfLoss(wasKnown: Bool, mayBeBrief: Bool, policy: Policy) -> DataLossMarker.Cause {
+        guard marker != nil else { return wasKnown || !looksNew(policy) ? .lostData : .firstUse }
+        guard let kept = parsedMarker else { return .restored }
+        guard mayBeBrief, let clock, kept != .deposed, kept.incarnation != incarnation, evictions ?? 0 == 0 else {
+            return .lostData
+        }
+        let wasInFullQuarantine = kept.cause > .durableRestart && kept.isWithin(policy.quarantine.full, of: clock)
+        return wasInFullQuarantine ? .lostData : .durableRestart
     }
 
-    /// Whether the server shows no sign of earlier use: it has no marker and has evicted nothing, or clients may still
-    /// be waiting for the end of its first quarantine.
-    package var looksNew: Bool {
+    /// Whether the server shows no sign of earlier use: it has no marker and has evicted nothing, or its first marker is
+    /// younger than one quarantine.
+    package func looksNew(_ policy: Policy) -> Bool {
         guard let stored = ownMarker, let clock else { return marker == nil && evictions ?? 0 == 0 }
-        return stored.cause == .firstUse && clock < stored.noticedAt + QuarantineLength.automatic.forTTL(.forever)
-    }
-}
-
-extension Quarantine {
-    /// The quarantine that a new client with the default TTL would face if it connected to this server now; nil if
-    /// there is none.
-    package static func atFirstSight(of info: ServerInfo, at now: Instant, policy: Policy) -> Quarantine? {
-        var lossTracker = DataLossTracker()
-        let context = Context(now: now, policy: policy)
-        lossTracker.observe(info, isHandshake: true, askedAt: now, lastContact: .distantPast, at: context)
-        let quarantine = lossTracker.quarantine(lasting: policy.quarantine.shortest)
-        return now < quarantine.until ? quarantine : nil
+        return [.firstUse, .declaredEmpty].contains(stored.cause) && stored.isWithin(policy.quarantine.full, of: clock)
     }
 }

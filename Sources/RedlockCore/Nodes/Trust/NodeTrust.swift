@@ -15,7 +15,7 @@ struct NodeTrust: Sendable {
     var alias: Alias?
     /// The last jump of the node's clock that started a quarantine.
     private var clockJump = (gain: Nanoseconds.zero, seenAt: Instant.distantPast)
-    /// The end of the last reported quarantine, for the default TTL.
+    /// The end of the last reported quarantine.
     private var quarantineEnd = Instant.distantPast
     private var warnings: Set<Warning> = []
     private var earlyExpiryReportedAt = Instant.distantPast
@@ -34,19 +34,28 @@ struct NodeTrust: Sendable {
 
     var aliasEnd: Instant { alias?.until ?? .distantFuture }
 
-    /// The quarantine that stops the node from granting a lock with this TTL at `instant`; nil if there is none.
-    func quarantine(forTTL ttl: Nanoseconds, at instant: Instant, policy: Policy) -> Quarantine? {
-        let length = policy.quarantine.forTTL(ttl)
-        guard instant < quarantineStart + length else { return nil }
-        guard lossTracker.loss.noticedAt < clockJump.seenAt else { return lossTracker.quarantine(lasting: length) }
-        return Quarantine(.clockJumped(by: clockJump.gain), since: clockJump.seenAt, until: clockJump.seenAt + length)
+    /// The quarantine that stops the node from granting a lock at `instant`; nil if there is none.
+    func quarantine(at instant: Instant, policy: Policy) -> Quarantine? {
+        let end = latestEnd(policy)
+        guard instant < end else { return nil }
+        guard lossTracker.end(policy) < end else { return lossTracker.quarantine(policy) }
+        return Quarantine(.clockJumped(by: clockJump.gain), since: clockJump.seenAt, until: end)
     }
 
-    private var quarantineStart: Instant { max(lossTracker.loss.noticedAt, clockJump.seenAt) }
+    private func latestEnd(_ policy: Policy) -> Instant {
+        max(lossTracker.end(policy), clockJump.seenAt + policy.quarantine.full)
+    }
 
-    /// The node's grants count one quarantine after this time. It is the distant future if the node is an ``Alias``, or
-    /// cannot store the ``DataLossMarker``.
-    var distrustedSince: Instant { alias == nil && lossTracker.writeError == nil ? quarantineStart : .distantFuture }
+    /// The time from which the node's grants count. It is the distant future if the node is an ``Alias``, or cannot
+    /// store the ``DataLossMarker``.
+    func trustedFrom(_ policy: Policy) -> Instant {
+        alias == nil && lossTracker.writeError == nil ? latestEnd(policy) : .distantFuture
+    }
+
+    /// Whether the node is in its first quarantine at `instant`. An operator may end that one early.
+    func isInFirstQuarantine(at instant: Instant, policy: Policy) -> Bool {
+        lossTracker.loss.cause == .firstUse && instant < lossTracker.end(policy)
+    }
 
     /// Returns why a grant of this command would be ignored: the node is in quarantine, or is the same server as
     /// another node. Returns nil if a grant would count. Only then is the command worth sending.
@@ -58,13 +67,11 @@ struct NodeTrust: Sendable {
     {
         let policy = context.policy
         if let alias { return .sameServer(as: alias.first) }
-        var ttl = Nanoseconds.zero
-        if case .acquire(let milliseconds, _) = content.command.verb {
-            ttl = .milliseconds(milliseconds)
-        } else if !content.isOptionalRepair || lossTracker.loss.noticedAt + policy.quarantine.attemptLimit <= sentAt {
+        let isEarlyRepair =
+            content.isOptionalRepair && sentAt < lossTracker.loss.noticedAt + policy.quarantine.attemptLimit
+        guard content.command.isAcquire || isEarlyRepair, let quarantine = quarantine(at: sentAt, policy: policy) else {
             return nil
         }
-        guard let quarantine = quarantine(forTTL: ttl, at: sentAt, policy: policy) else { return nil }
         return lossTracker.writeError.map { .errorReply($0) } ?? .quarantined(quarantine, at: context.now)
     }
 
@@ -107,30 +114,39 @@ struct NodeTrust: Sendable {
         if let policy = info.evictionPolicy {
             warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)
         }
+        if isHandshake { observeDurability(of: info, into: &batch) }
         if let reason = info.clockProblem, batch.context.policy.quarantines {
             let cost = "each new process waits for a quarantine, and a flush may go unnoticed"
             warn(.serverInfo, report: .unverified(node: node, "\(cost) (\(reason))"), into: &batch)
         }
-        return lossTracker.proposeMarker(at: &batch.context).map {
+        return lossTracker.proposeMarker(policy: batch.policy) { batch.context.random() }.map {
             Command(marker: $0.description, insteadOf: info.marker)
         }
     }
 
+    /// Records what a new connection has found out about the server's durability, and warns if the URL claims too much.
+    mutating func observeDurability(of info: ServerInfo, into batch: inout Batch) {
+        lossTracker.isDurable = info.durability == .confirmed
+        guard case .refuted(let reason) = info.durability, batch.policy.quarantines else { return }
+        let cost = "the URL has durable=true, but a restart causes the full quarantine"
+        warn(.durability, report: .unverified(node: node, "\(cost): \(reason)"), into: &batch)
+    }
+
     private mutating func beginQuarantine(after before: DataLossTracker, into batch: inout Batch) {
         // A new server has its own clock, so discard the old server's clock samples. Keys may expire early if the new
-        // clock is ahead. The quarantine that starts here covers that risk.
-        if lossTracker.seen?.incarnation != before.seen?.incarnation { clock = ClockWatch() }
+        // clock is ahead. A full quarantine covers that risk, but the brief one of a durable server does not.
+        let isSameServer = lossTracker.seen?.incarnation == before.seen?.incarnation
+        if !isSameServer, lossTracker.loss.cause != .durableRestart { clock = ClockWatch() }
         let isWorse = lossTracker.loss.cause > before.loss.cause
         // A server that keeps evicting restarts its quarantine at every probe, which is reported only once.
-        let isSameServer = lossTracker.seen?.incarnation == before.seen?.incarnation
-        let keepsEvicting = isSameServer && before.quarantine(lasting: .zero).reason == .eviction
+        let keepsEvicting = isSameServer && before.hasEvicted
         let hasChanged = lossTracker.changeSeenAt != before.changeSeenAt && !keepsEvicting
         let isNew = quarantineEnd <= batch.now || hasChanged || isWorse
         announceQuarantine(isNew: isNew, into: &batch)
     }
 
     private mutating func announceQuarantine(isNew: Bool, into batch: inout Batch) {
-        guard let quarantine = quarantine(forTTL: .zero, at: batch.now, policy: batch.policy) else { return }
+        guard let quarantine = quarantine(at: batch.now, policy: batch.policy) else { return }
         if isNew { batch.report(.quarantined(node: node, quarantine)) }
         quarantineEnd = quarantine.until
     }
@@ -174,7 +190,7 @@ struct NodeTrust: Sendable {
 
     /// The warnings that are reported only once for each node.
     enum Warning {
-        case serverInfo, clock, eviction, notifications
+        case serverInfo, clock, eviction, durability, notifications
     }
 
     mutating func warn(_ warning: Warning, report: Report, into batch: inout Batch) {

@@ -2,7 +2,7 @@
 ///
 /// After a failover, the old primary may keep answering its old connections, while new clients lock on the new primary.
 /// The rule: *a vote counts only if the server was confirmed as the primary shortly before the round began. An
-/// attempt must also be decided within 3 s (or a fixed quarantine) after the latest confirmation.*
+/// attempt must also be decided within its time limit, 3 s by default, after the latest confirmation.*
 ///
 /// There are two ways to confirm the primary:
 ///

@@ -1,55 +1,47 @@
 /// The length of the quarantine, and the time for which a holder may rely on a lease because of it.
 ///
 /// A node that has lost a key must grant nothing until the holder has stopped relying on that key. The node cannot know
-/// the lost key's TTL, but the clients of one lock use the same TTL. The rule has two parts:
-///
-/// 1. *A request's quarantine outlasts its TTL: at least the default of 30 s, and at most 60 s.* Without the upper
-///    limit, a TTL of an hour would stop all locks for an hour after every restart.
-/// 2. *A holder relies on a grant or a renewal only for as long as that quarantine covers*, whatever the key's TTL.
+/// the lost key's TTL, so the holder adapts. The rule: *all clients share one length, and a holder relies on a grant or
+/// a renewal only for as long as that length covers, whatever the key's TTL.*
 ///
 /// For example, a lock with a TTL of 10 minutes is renewed at 0 s, and its holder is then cut off. The node loses the
-/// key at 1 s. The lease ends before 60 s, and the quarantine at 67 s or later.
-package enum QuarantineLength: Hashable, Sendable {
-    /// 36 s to 66 s, depending on the TTL.
-    case automatic
-    /// The length that the user has set, for all TTLs.
-    case fixed(Nanoseconds)
-
-    /// The longest TTL that the automatic quarantine covers.
-    package static let longestCoveredTTL = Nanoseconds.seconds(60)
+/// key at 1 s. The lease ends before 31 s, and the quarantine at 37 s or later.
+package struct QuarantineLength: Hashable, Sendable {
+    /// The default, which covers the default TTL.
+    package static let standard = covering(Settings.defaultTTL)
+    /// The shortest length that prevents a second holder. A shorter one leaves holders too little time to renew.
+    package static let shortestSafe = Nanoseconds.seconds(8)
     /// The time within which a holder normally notices a data loss and reclaims its key.
     package static let reaction = Nanoseconds.seconds(3)
     /// The time for which an old primary may still accept renewals after a failover (``PrimaryCheck``).
     private static let failoverMargin = Nanoseconds.seconds(5)
 
-    /// The quarantine that outlasts every lease with this TTL, in whole seconds. It allows for 1% of clock drift, and
-    /// for an old primary's renewals.
-    package static func needed(toOutlast ttl: Nanoseconds) -> Nanoseconds {
-        .seconds((ttl + ttl / 100).secondsRoundedUp) + failoverMargin
+    package let full: Nanoseconds
+
+    package init(_ full: Nanoseconds) { self.full = full }
+
+    /// The shortest length, in whole seconds, under which a holder may rely on this TTL. It allows for 1% of clock
+    /// drift, and for an old primary's renewals.
+    package static func covering(_ ttl: Nanoseconds) -> QuarantineLength {
+        QuarantineLength(.seconds((ttl + ttl / 100).secondsRoundedUp) + failoverMargin)
     }
 
-    /// The quarantine of a request with this TTL.
-    package func forTTL(_ ttl: Nanoseconds) -> Nanoseconds {
-        if case .fixed(let length) = self { return length }
-        return Self.needed(toOutlast: min(max(ttl, Settings.defaultTTL), Self.longestCoveredTTL))
-    }
+    /// Whether every lease ends before the quarantine does. Otherwise safety depends on the ``Reclaim``.
+    package var isSafe: Bool { full >= Self.shortestSafe }
 
-    /// The quarantine of a request with the default TTL or a shorter one. No client with these settings waits less.
-    package var shortest: Nanoseconds { forTTL(.zero) }
+    /// The longest time for which a lease is valid after a grant or a renewal; unlimited unless the length ``isSafe``.
+    package var reliance: Nanoseconds { isSafe ? (full - Self.failoverMargin) * 100 / 101 : .forever }
+
+    /// ``reaction``, or the whole quarantine if that is shorter.
+    package var brief: Nanoseconds { min(full, Self.reaction) }
+
+    /// The length after a loss with this cause. A durable server has kept its keys, so its quarantine is ``brief``.
+    func after(_ cause: DataLossMarker.Cause) -> Nanoseconds { cause == .durableRestart ? brief : full }
 
     /// The limit of an attempt, and so the time after a data loss in which no holder adds its key to the node; see
-    /// ``Rules/longestAttempt(_:)``. A user whose nodes are slower than that can raise it with the quarantine.
-    package var attemptLimit: Nanoseconds { if case .fixed(let length) = self { length } else { Self.reaction } }
+    /// ``Rules/longestAttempt(_:)``. It is 3 s, plus the time by which the length exceeds the default, for slow nodes.
+    package var attemptLimit: Nanoseconds { isSafe ? Self.reaction + max(full - Self.standard.full, .zero) : full }
 
-    /// The time after which a lease with the default TTL has ended, or ``shortest`` if that is longer.
-    package var outlastingDefaultTTL: Nanoseconds { max(shortest, Self.automatic.shortest) }
-
-    /// The longest time for which a lease that was acquired with this TTL is valid after a grant or a renewal. There is
-    /// no limit if the user has chosen a quarantine that is shorter than the automatic one.
-    package func reliance(onTTL ttl: Nanoseconds) -> Nanoseconds {
-        let length = forTTL(ttl)
-        guard length >= Self.automatic.forTTL(ttl) else { return .forever }
-        let covered = (length - Self.failoverMargin) * 100 / 101
-        return max(.seconds(covered.count / Nanoseconds.seconds(1).count), min(ttl, Self.longestCoveredTTL))
-    }
+    /// The time after which a lease with the default TTL has ended, or the whole quarantine if that is longer.
+    package var outlastingDefaultTTL: Nanoseconds { max(full, Self.standard.full) }
 }

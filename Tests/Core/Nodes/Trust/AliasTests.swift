@@ -6,7 +6,7 @@ import Testing
 /// Nodes that are different names of one server.
 @Suite("Aliases", .throttled(.computation))
 struct AliasTests {
-    private static let quarantine = QuarantineLength.automatic.shortest
+    private static let quarantine = QuarantineLength.standard.full
 
     /// Nodes 0 and 1 are one server, node 2 is another.
     private static func play(nodes: Int = 3, aliases: Bool = true, script: (Script) throws -> Void) rethrows {

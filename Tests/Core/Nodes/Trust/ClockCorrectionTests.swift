@@ -80,7 +80,7 @@ struct ClockCorrectionTests {
     func setting(isOn: Bool) {
         play {
             $0.quarantines = isOn
-            $0.quarantineLength = .fixed(.seconds(90))
+            $0.quarantineLength = .init(.seconds(90))
         } script: { script in
             hold(script)
             gain(.seconds(5), script)

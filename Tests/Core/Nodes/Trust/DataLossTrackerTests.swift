@@ -15,9 +15,8 @@ struct DataLossTrackerTests {
         _ server: String, marker: String?, to tracker: inout DataLossTracker, lastContact: Instant = .distantPast
     ) -> DataLossMarker? {
         let serverInfo = ServerInfo(name: server, incarnation: server, clock: .seconds(1_000), marker: marker)
-        var context = context(at: start)
-        tracker.observe(serverInfo, isHandshake: true, askedAt: start, lastContact: lastContact, at: context)
-        return tracker.proposeMarker(at: &context)
+        tracker.observe(serverInfo, isHandshake: true, askedAt: start, lastContact: lastContact, at: context(at: start))
+        return tracker.proposeMarker(policy: policy) { .random(in: 0 ... .max) }
     }
 
     private func context(at now: Instant) -> Context {
@@ -39,13 +38,14 @@ struct DataLossTrackerTests {
     }
 
     @Test(
-        "A server looks new without a marker, and while clients may be waiting for its first quarantine",
+        "A server looks new without a marker, and for one quarantine after its first marker",
         arguments: [
-            (nil, true), ("a 1 first-use 935000", true), ("a 1 first-use 934000", false), ("a 1 empty 0", false),
+            (nil, true), ("a 1 first-use 965000", true), ("a 1 first-use 964000", false), ("a 1 empty 965000", true),
+            ("a 1 empty 0", false),
             ("a 1 lost-data 999000", false), ("b 1 first-use 999000", false), ("restored", false),
         ] as [(String?, Bool)])
     func looksNew(marker: String?, isNew: Bool) {
-        #expect(ServerInfo(incarnation: "a", clock: .seconds(1_000), marker: marker).looksNew == isNew)
+        #expect(ServerInfo(incarnation: "a", clock: .seconds(1_000), marker: marker).looksNew(policy) == isNew)
     }
 
     @Test("An address that moves to a recently started server gets a whole quarantine")

@@ -12,9 +12,9 @@ final class NodeTrustTests {
 
     private var policy: Policy { Policy(settings, nodes: 2) }
     private var quarantineReports: Int { reports.count { if case .quarantined = $0 { true } else { false } } }
-    private var grantsCountFrom: Instant { trust.distrustedSince + policy.quarantine.shortest }
+    private var grantsCountFrom: Instant { trust.trustedFrom(policy) }
     private var quarantineLeft: Nanoseconds? {
-        trust.quarantine(forTTL: .zero, at: now, policy: policy).map { $0.until - now }
+        trust.quarantine(at: now, policy: policy).map { $0.until - now }
     }
 
     private func advance(seconds: Int64) { now = now + .seconds(seconds) }

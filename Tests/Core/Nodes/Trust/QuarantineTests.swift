@@ -18,7 +18,7 @@ struct QuarantineTests {
 
     /// Returns how many seconds a new process has to wait, if it starts at this second. Updates the server's data-loss
     /// marker.
-    private func wait(at server: inout Script.Server, second: Int64 = 0, length: QuarantineLength = .automatic) -> Int64
+    private func wait(at server: inout Script.Server, second: Int64 = 0, length: QuarantineLength = .standard) -> Int64
     {
         var left = Nanoseconds.zero
         Self.play({ $0.quarantineLength = length }) { script in
@@ -54,7 +54,7 @@ struct QuarantineTests {
     @Test("A fixed quarantine applies to new servers too, and does not lengthen that of another client")
     func fixed() {
         var server = Script.Server(name: "new")
-        #expect(wait(at: &server, length: .fixed(.seconds(1_800))) == 1_800)
+        #expect(wait(at: &server, length: .init(.seconds(1_800))) == 1_800)
         #expect(wait(at: &server, second: 1) == 35)
     }
 
@@ -64,16 +64,13 @@ struct QuarantineTests {
         #expect([0, 36].map { wait(at: &server, second: $0) } == [36, 0])
     }
 
-    @Test(
-        "The automatic quarantine follows the TTL, from 36 s to 66 s",
-        arguments: [(10, nil, 36), (48, nil, 54), (3_600, nil, 66), (48, 5, 5)] as [(Int64, Int64?, Int64)],
-        [false, true])
-    func raisedTTL(times: (ttl: Int64, fixed: Int64?, wait: Int64), autoRenew: Bool) {
-        Self.play({ $0.quarantineLength = times.fixed.map { .fixed(.seconds($0)) } ?? .automatic }) { script in
+    @Test("The quarantine does not depend on the TTL", arguments: [10, 48, 3_600] as [Int64], [12, 36] as [Int64])
+    func anyTTL(ttl: Int64, length: Int64) {
+        Self.play({ $0.quarantineLength = .init(.seconds(length)) }) { script in
             script[server: 0] = Script.Server(name: "restarted", marker: "a 1 empty 0")
             script.run()
-            let lock = script.acquire(ttl: .seconds(times.ttl), autoRenew: autoRenew)
-            script.run(for: .seconds(times.wait) - .milliseconds(1))
+            let lock = script.acquire(ttl: .seconds(ttl), isJob: true)
+            script.run(for: .seconds(length) - .milliseconds(1))
             #expect(!script.wasGranted(lock))
             script.run(for: .milliseconds(1))
             #expect(script.wasGranted(lock))
@@ -88,7 +85,7 @@ struct QuarantineTests {
             as [(String?, Quarantine.Reason?)])
     func firstSight(marker: String?, reason: Quarantine.Reason?) {
         let serverInfo = ServerInfo(name: "a", incarnation: "a", clock: .seconds(36), marker: marker)
-        let found = Quarantine.atFirstSight(of: serverInfo, at: Instant(nanoseconds: 0), policy: Policy(nodes: 1))
+        let found = FirstContact(with: serverInfo, at: Instant(nanoseconds: 0), policy: Policy(nodes: 1)).quarantine
         #expect(found?.reason == reason)
     }
 
@@ -111,15 +108,28 @@ struct QuarantineTests {
         }
     }
 
-    @Test("On a new server, a request with a long TTL waits although one with a short TTL has been granted")
+    @Test("One request at a time of a starting client waits for a quarantine that began after its start")
     func firstProgram() {
         Self.play { script in
             script[server: 0] = Script.Server(name: "new")
-            let short = script.acquire("short")
-            script.run(for: .seconds(37))
-            let long = script.acquire("long", ttl: .seconds(60))
-            script.run(for: .seconds(30))
-            #expect(script.wasGranted(short) && script.wasGranted(long))
+            let (first, other, behind) = (script.acquire("a"), script.acquire("b"), script.acquire("a"))
+            script.run(for: .seconds(1))
+            #expect(
+                [first, other, behind].map { script.refusal(of: $0)?.reason } == [nil, .unavailable, .unavailable])
+            script.cancel(first)
+            let next = script.acquire("c")
+            script.run(for: .seconds(35))
+            #expect(script.wasGranted(next))
+        }
+    }
+
+    @Test("A client that starts during a quarantine keeps the limit of its request")
+    func startInQuarantine() {
+        Self.play { script in
+            script[server: 0] = Script.Server(name: "b", marker: "b 2 lost-data 1699999999000")
+            let lock = script.acquire(wait: .seconds(2))
+            script.run(for: .seconds(2))
+            #expect(script.refusal(of: lock)?.reason == .unavailable)
         }
     }
 
@@ -161,6 +171,21 @@ struct QuarantineTests {
             script[server: 0].marker = marker.description
             script.run(for: .seconds(2))
             #expect(script.wasGranted(lock) && script.isGranted() != wasKnown)
+        }
+    }
+
+    @Test("An idle client notices that a new server was declared empty, and then stops probing")
+    func idleClient() throws {
+        try Self.play { script in
+            script[server: 0].marker = nil
+            script.run(for: .seconds(2))
+            var marker = try #require(script[server: 0].marker.flatMap(DataLossMarker.init))
+            marker.cause = .declaredEmpty
+            script[server: 0].marker = marker.description
+            script.run(for: .seconds(1))
+            let sent = script.sent(0).count
+            script.run(for: .seconds(20))
+            #expect(script.quarantineLeft == .zero && script.sent(0).count == sent)
         }
     }
 
