@@ -3,13 +3,14 @@
 # is killed and started again still has its locks, and tickets of any length work.
 #
 #   docker compose up -d            or, with the older program:  docker-compose up -d
-#   redlock init                    once, with the nodes in REDLOCK_NODES; otherwise the first lock waits for 36 s
-#   docker compose kill node2       a node that dies;  start node2  brings it back, to grant again after 36 s
+#   export REDLOCK_NODES=$(seq -s, -f 'redis://127.0.0.1:%g?durable=true' 7101 7105)
+#   redlock init --never-used       once, on new volumes; otherwise the first lock waits for 36 s
+#   docker compose kill node2       a node that dies;  start node2  brings it back, to grant again after 3 s
 #   docker compose pause node3      a node that hangs; unpause node3  lets it go on
 #   docker compose down --volumes   stops them and deletes their data
 #
 # Two profiles add a node that consists of several servers. `docker compose kill` fails it over in about 5 s,
-# and new locks then wait for 36 s. These servers have no append-only file, so they refuse tickets above 60 s.
+# and new locks then wait for 36 s. These servers have no append-only file, so they refuse tickets above 30 s.
 #
 #   docker compose --profile sentinel up -d    redis+sentinel://127.0.0.1:7311,127.0.0.1:7312,127.0.0.1:7313/main
 #   docker compose --profile cluster up -d     redis://127.0.0.1:7201, a member of three shards with a replica each

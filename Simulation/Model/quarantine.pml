@@ -6,6 +6,7 @@
 //  3. A vote counts only if its round began within CONFIRMATION after the server was last known to be the primary.
 //  4. In the quarantine, a holder may reclaim a key that the node had confirmed, and that would not have expired yet.
 //  5. An attempt takes at most ATTEMPT ticks, and a repair waits that long after a loss.
+//  6. A durable node keeps its key in a restart, so it needs no new quarantine. One that is running goes on.
 //
 // Exclusion fails when an attempt is won during another lease. So the model follows one lease, the HOLDER's, with any number of
 // renewals, and one attempt, the RIVAL's. Either may begin first. The keys of other attempts could only cause refusals, which are
@@ -16,7 +17,7 @@
 //
 // `.ci/checks/model` sets TTL, COVERED, CONFIRMATION, ATTEMPT and DRIFT, in ticks of the clients' clocks. A key or a quarantine may end
 // DRIFT early. ATTEMPT + DRIFT <= COVERED <= TTL. There are NODES nodes, which may lose data RESTARTS times in all.
-// With DEPOSES, each loss is a failover, and the old primary may go on answering.
+// With DURABLE, nodes also restart with their data, any number of times. With DEPOSES, each loss is a failover, and the old primary may go on answering.
 
 #define QUORUM (NODES / 2 + 1)
 
@@ -54,6 +55,13 @@
 #define MAY_RECLAIM in_quarantine
 #else
 #define MAY_RECLAIM (in_quarantine && node.due > DRIFT)
+#endif
+
+// The brief pause after a durable restart is left out, because safety must not depend on it.
+#ifdef RESTART_ENDS_QUARANTINE
+#define AFTER_DURABLE_RESTART 0
+#else
+#define AFTER_DURABLE_RESTART (here.quarantine > DRIFT -> QUARANTINE : here.quarantine)
 #endif
 
 // ---- Gaps ----
@@ -269,6 +277,9 @@ end:
         :: d_step { exists && may_renew -> renew() }
         :: d_step { exists && may_repair -> repair() }
         :: d_step { here.left > 0 && here.left <= DRIFT -> printf("server %d is a tick ahead\n", s); shorten_key(s) }
+#ifdef DURABLE
+        :: d_step { s < NODES -> printf("node %d restarts with its data\n", s); here.quarantine = AFTER_DURABLE_RESTART }
+#endif
         :: s < NODES && restarts < RESTARTS ->
             d_step { restart() }
             // The successor may lack the key or some renewals.

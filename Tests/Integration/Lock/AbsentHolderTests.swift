@@ -1,4 +1,5 @@
 import Redlock
+import RedlockAdmin
 import RedlockServers
 import RedlockTestSupport
 import Testing

@@ -2,20 +2,22 @@ groups:
   - name: redlock-nodes
     rules:
       - alert: RedlockNoQuorum
-        # No `for`: nobody gets a lock now.
+        # One planned restart, with its quarantine of 36 s, fails at most two runs of the doctor. Add to this if you raise the quarantine.
         expr: redlock_doctor_exit_code == 69
+        for: 150s
         labels: {severity: page}
         annotations: {summary: "Too few lock nodes vote: nobody gets a lock"}
       - alert: RedlockNoSpareNode
-        # With three nodes, add `for: 2m`: each planned restart looks like this while the node is down.
+        # With three nodes, each planned restart looks like this for a while.
         expr: redlock_doctor_spare_nodes == 0 and redlock_doctor_exit_code == 1
           and on (instance) count by (instance) (redlock_doctor_node_votes) > 1
+        for: 150s
         labels: {severity: page}
         annotations: {summary: "No spare lock node: one more failure, and nobody gets a lock"}
       - alert: RedlockNodeHasNoVote
         # Longer than a restart takes.
         expr: redlock_doctor_node_votes == 0
-        for: 2m
+        for: 150s
         labels: {severity: ticket}
         annotations: {summary: "Lock node {{ $labels.node }} has no vote"}
       - alert: RedlockDoctorWarns
@@ -57,7 +59,7 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "Renewals have been failing for minutes"}
       - alert: RedlockVotesFail
-        # One quarantine, of up to 66 s, does not fire this. A server that keeps evicting does.
+        # One quarantine does not fire this. A server that keeps evicting does.
         expr: >
           sum by (node, vote) (increase(redlock_votes_total{vote=~"unreachable|timedOut|errorReply|quarantined"}[2m])) > 0
         for: 5m
