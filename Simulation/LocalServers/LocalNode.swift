@@ -157,7 +157,8 @@ package final class LocalNode: Sendable {
         if case .string(let text)? = command(words) { text } else { "" }
     }
 
-    /// Does what `redlock init --never-used` does, so that clients do not wait for the quarantine of this server's start.
+    /// Does what `redlock init --never-used` does, so that clients do not wait for the quarantine of this server's
+    /// start.
     package func declareEmpty(keyPrefix: String = "") {
         guard case .string(let info)? = command("INFO", "server"), let process = InfoText(info)["run_id"] else {
             return

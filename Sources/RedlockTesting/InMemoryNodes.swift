@@ -84,8 +84,8 @@ public final class InMemoryNodes: Sendable {
         self.keepsKeys = keepsKeys
         isDurable = durable
         var node = Node()
-        // Mark the node as initialized, as `redlock init --never-used` does. Otherwise clients would suspect that the empty node has
-        // lost data, and a test would have to wait out a quarantine before its first lock.
+        // Mark the node as initialized, as `redlock init --never-used` does. Otherwise clients would suspect that the
+        // empty node has lost data, and a test would have to wait out a quarantine before its first lock.
         node.stored.marker = DataLossMarker(incarnation: "\(node.run)", id: 1, cause: .declaredEmpty).description
         state = Locked(State(nodes: Array(repeating: node, count: count)))
     }

@@ -26,7 +26,7 @@ extension FaultSchedule {
         options.drawFencing(&fencing)
         options.drawLimits(seed)
         if !hasDefaults, !hasLongTTL { options.drawClients(seed, profile: profile) }
-        options.drawQuarantine(seed, hasDefaults: hasDefaults, hasLongTTL: hasLongTTL)
+        options.drawQuarantine(seed, hasLongTTL: hasLongTTL)
         if profile == .modes { options.drawUses(seed) }
         if profile == .stores { options.drawStores(seed) }
         if profile == .restarts { options.drawRestarts(seed) }
@@ -264,16 +264,15 @@ extension SimulationOptions {
         quarantine = random.choose(profile == .restarts ? lengths : lengths + [0])
     }
 
-    /// Declares durable nodes in half of the runs that have them. Gives some runs a safe quarantine that covers less than
-    /// their TTL, and the clients of a long TTL different ones.
-    mutating func drawQuarantine(_ seed: UInt64, hasDefaults: Bool, hasLongTTL: Bool) {
+    /// Declares durable nodes in half of the runs that have them. In a run with a long TTL, gives the clients different
+    /// TTLs, and often a short but safe quarantine.
+    mutating func drawQuarantine(_ seed: UInt64, hasLongTTL: Bool) {
         var random = Randomness(seed: seed, purpose: .options, index: 7)
         declaresDurable = persistence == .aofAlways && random.chance(perMille: 500)
-        guard hasDefaults || hasLongTTL else { return }
-        if random.chance(perMille: 250) {
+        guard hasLongTTL else { return }
+        if random.chance(perMille: 600) {
             quarantine = random.choose([8, 8, 12, random.within(8...36)]) * Format.second
         }
-        guard hasLongTTL else { return }
         clientSettings = (0..<clients).map { _ in
             var settings = ClientSettings()
             settings.ttl = random.choose([nil, 10 * Format.second, Settings.defaultTTL.count])

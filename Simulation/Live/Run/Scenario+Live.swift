@@ -24,15 +24,14 @@ extension RunDescription {
 
     /// The settings that an adapter cannot pass on to its library.
     package static let librarySettings = [
-        "lock", "quarantine", "durable", "fencing", "clock-watch", "drift-factor", "node-timeout", "connect-timeout",
-        "quorum",
+        "lock", "quarantine", "fencing", "clock-watch", "drift-factor", "node-timeout", "connect-timeout", "quorum",
         "retry-delay",
     ]
 
     /// Names the lines that have no effect on another library; nil if there are none.
     package var noteForAdapter: String? {
         let lines =
-            Self.librarySettings.filter(settings.keys.contains)
+            (Self.librarySettings + ["durable"]).filter(settings.keys.contains)
             + expectations.filter(\.needsLibrary).map { "expect \($0.text)" }
         return lines.isEmpty ? nil : "These lines do not apply to an adapter: \(lines.joined(separator: ", "))."
     }

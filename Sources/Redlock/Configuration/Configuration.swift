@@ -16,10 +16,10 @@ extension Redlock {
         /// The time for which a node grants no new locks after a possible data loss. Default 36 s. All clients of the
         /// nodes need the same value.
         ///
-        /// The quarantine begins when the first client detects a restart, a failover, a `FLUSHALL`, an eviction, or a new
-        /// server. That client records the time under the key `redlock:node` (after the ``keyPrefix``). Holders restore
-        /// their keys meanwhile, and keep working. After a restart of a Redis whose URL has `?durable=true`, the
-        /// quarantine lasts 3 s.
+        /// The quarantine begins when the first client detects a restart, a failover, a `FLUSHALL`, an eviction, or a
+        /// new server. That client records the time under the key `redlock:node` (after the ``keyPrefix``). Holders
+        /// restore their keys meanwhile, and keep working. After a restart of a Redis whose URL has `?durable=true`,
+        /// the quarantine lasts 3 s.
         ///
         /// If too few other nodes remain, calls throw `unavailable`, with ``RedlockError/retryAfter``. Jobs and leaders
         /// wait for the end instead. So does one call at a time, if the client has had no grant yet and the quarantine

@@ -94,8 +94,8 @@ extension [Redlock.NodeVote] {
         return groups.isEmpty ? "" : " (\((groups.sorted() + pointer).joined(separator: "; ")))"
     }
 
-    /// The time until enough nodes for a quorum have left their quarantine; nil if the quarantine is not what prevents a
-    /// quorum.
+    /// The time until enough nodes for a quorum have left their quarantine; nil if the quarantine is not what prevents
+    /// a quorum.
     package var quarantineLeft: Duration? {
         let usable = count { [.granted, .fencingTokenTooLow, .heldByAnother, .pending].contains($0.kind) }
         let missing = Rules.quorum(of: count) - usable

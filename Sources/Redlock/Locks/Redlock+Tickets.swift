@@ -14,9 +14,9 @@ extension Redlock.Lease {
     /// cancelled, or `withWaitsEnding` ends the wait, the call still returns the ticket.
     ///
     /// No process restores a ticket's key, and the default ``Redlock/Configuration/quarantine`` covers only a TTL of up
-    /// to 30 s. With a TTL that the quarantine does not cover, the call therefore waits up to 10 s until a quorum has the
-    /// key on disk and on its replicas, and cannot evict it. Redis needs `appendonly yes` for that. If the check fails,
-    /// this process still holds the lease.
+    /// to 30 s. With a TTL that the quarantine does not cover, the call therefore waits up to 10 s until a quorum has
+    /// the key on disk and on its replicas, and cannot evict it. Redis needs `appendonly yes` for that. If the check
+    /// fails, this process still holds the lease.
     ///
     /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not
     ///   be extended, or with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.

@@ -14,7 +14,7 @@ enum QuarantineHelp {
         Choices that can give a lock two holders:
         \(Page.table(risky))
 
-        All clients need the same quarantine. Change it as docs/quarantine.md says.
+        All clients need the same quarantine. Restart no node while they differ.
         """
 
     private static let safe = [

@@ -165,7 +165,8 @@ extension Nodes {
         }
     }
 
-    /// For each node, the failure that an attempt would meet now because the node is down or in quarantine, or `pending`.
+    /// For each node, the failure that an attempt would meet now because the node is down or in quarantine, or
+    /// `pending`.
     func expectedVotes(at context: borrowing Context) -> [Vote] {
         all.map { node in
             guard nodes[node].downtime == nil else { return .failed(nodes[node].unreachable) }

@@ -136,15 +136,15 @@ struct LogTests {
         #expect(log.map(\.reason) == [nil, "the client was shut down"])
     }
 
-    @Test("One event gives the length of a quarantine, for the client's TTL", arguments: [(30, 36), (60, 66)])
-    func quarantine(ttl: Int, length: Int) async throws {
+    @Test("One event gives the length of a quarantine, whatever the TTL", arguments: [30, 60])
+    func quarantine(ttl: Int) async throws {
         let redlock = try Redlock(nodes: nodes, configuration: .init(ttl: .seconds(ttl)))
         let events = redlock.events()
         nodes[0].restart()
         await clock.advance(by: .seconds(120))
         await redlock.shutdown()
         let lines = await events.filter { "\($0)".contains("quarantine") }.reduce(into: []) { $0.append("\($1)") }
-        #expect(lines.count == 1 && lines[0].contains("ends in \(length) s"))
+        #expect(lines.count == 1 && lines[0].contains("ends in 36 s"))
     }
 
     @Test("A stream has no steps of the algorithm, and only general kinds of events about nodes")

@@ -24,6 +24,7 @@ struct ObserverTests {
         let nodes = InMemoryNodes(3, clock: clock)
         let journal = Journal()
         var configuration = Redlock.Configuration()
+        configuration.quarantine = .fixed(.seconds(66))
         configuration.observe(journal.note)
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         let first = try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)

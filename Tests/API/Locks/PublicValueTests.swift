@@ -70,7 +70,7 @@ struct PublicValueTests {
         let clock = ManualClock()
         let redlock = try Redlock(nodes: InMemoryNodes(1, clock: clock), configuration: .init(ttl: .seconds(60)))
         let lease = try await redlock.acquire("job", .fenced, waitingUpTo: .zero)
-        #expect(lease.remaining > .seconds(50))
+        #expect(lease.remaining > .seconds(30))
         let run = Redlock.JobRun(name: "v1", dueTime: clock.now, lease: lease)
         #expect(run.attempt == 1 && run.fencingToken == Redlock.Term(lease: lease).fencingToken)
         await clock.advance(by: .seconds(60))

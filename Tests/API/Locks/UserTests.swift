@@ -104,7 +104,8 @@ struct UnitTests {
         let error = await #expect(throws: RedlockError.self) { try await payments.pay("42") }
         #expect(error?.code == .unavailable)
         for node in nodes { node.start() }
-        await clock.advance(by: .seconds(2))
+        // As on Redis, a restart begins a quarantine.
+        await clock.advance(by: .seconds(40))
         #expect(try await payments.pay("42"))
         await payments.redlock.shutdown()
     }
@@ -113,13 +114,13 @@ struct UnitTests {
     func connectedAtOnce() async throws {
         for _ in 0..<50 {
             let clock = ManualClock()
-            let nodes = InMemoryNodes(1, clock: clock)
+            let nodes = InMemoryNodes(1, clock: clock, durable: true)
             let redlock = try Redlock(nodes: nodes)
             nodes[0].stop()
             let call = immediateTask { try await redlock.withLock("r", waitingUpTo: .zero) { _ in } }
             await clock.advance(by: .seconds(1))
             nodes[0].start()
-            await clock.advance(by: .seconds(2))
+            await clock.advance(by: .seconds(6))
             try await call.value
         }
     }

@@ -46,7 +46,7 @@ struct DoctorTests {
         let exit_code: Int32
         let voting: Int
         let nodes: [Node]
-        let findings: [Finding]
+        var findings: [Finding]
 
         /// The codes of the findings that are more than notes.
         var codes: [String] { findings.filter { $0.severity != "note" }.map(\.code) }
@@ -55,7 +55,9 @@ struct DoctorTests {
     func report(_ nodes: [String], _ arguments: [String] = []) async throws -> Report {
         let outcome = try await CLI.run(["doctor", "--json"] + arguments, on: nodes)
         #expect(outcome.lines.count == 1, "\(outcome.lines)")
-        let report = try JSONDecoder().decode(Report.self, from: Data(outcome.lines.joined().utf8))
+        var report = try JSONDecoder().decode(Report.self, from: Data(outcome.lines.joined().utf8))
+        // Every server of these tests earns this suggestion. DurableServerTests checks it.
+        report.findings.removeAll { $0.code == "couldBeDurable" }
         #expect(report.schema == "redlock-doctor")
         #expect(outcome.status == .exited(report.exit_code))
         return report

@@ -25,7 +25,7 @@ struct ManagedServiceTests {
     }
 
     @Test(
-        "the doctor suggests a TTL that outlasts the default failover of Sentinel and Cluster",
+        "the doctor suggests a TTL and a quarantine that outlast the default failover of Sentinel and Cluster",
         arguments: [(nil, 30, 48), (3, 15, 37)] as [(Int?, Int64, Int64)])
     func failover(shards: Int?, detection: Int64, ttl: Int64) {
         var topology = TopologyReport()
@@ -35,6 +35,10 @@ struct ManagedServiceTests {
         let finding = NodeFindings.failover(of: topology, expected: expected)
         #expect(finding.severity == .warning && finding.change.contains("--ttl \(ttl)s"))
         expected.ttl = .seconds(ttl)
+        #expect(NodeFindings.failover(of: topology, expected: expected).severity == .warning, "the TTL alone")
+        var settings = Settings.standard
+        settings.quarantineLength = .covering(expected.ttl)
+        expected.policy = Policy(settings, nodes: 1)
         #expect(NodeFindings.failover(of: topology, expected: expected).severity == .note)
         #expect(NodeFindings.failover(of: topology, replicas: 0, expected: expected).code == .noReplica)
         topology.detectionTime = .seconds(10)

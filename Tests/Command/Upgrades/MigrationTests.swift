@@ -47,8 +47,10 @@ struct MigrationTests {
     func otherNodes(on store: SQLStore) async throws {
         let (server, _) = try await store.start(withTableOf: "5ecdf99b")
         let cluster = try await startCluster(nodes: 1, isInitialized: false)
-        let outcome = try await CLI.run(["init"], on: [server.url(user: SQLUser.admin.login)] + cluster.urls)
-        #expect(outcome.status == .exited(0) && !cluster.hasKey("redlock:node"), "\(outcome.lines)")
+        let nodes = [server.url(user: SQLUser.admin.login)] + cluster.urls
+        let outcome = try await CLI.run(["init", "--never-used", "--quarantine", "1s"], on: nodes)
+        #expect(outcome.status == .exited(0) && !outcome.lines.joined().contains("declared"), "\(outcome.lines)")
+        #expect(try await Redlock.firstAnswer(of: cluster.urls[0]).hasPrefix("quarantined"))
     }
 
     @Test("A newer table is called newer, and stays as it is", arguments: SQLStore.allCases)

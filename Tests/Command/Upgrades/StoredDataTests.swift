@@ -65,7 +65,8 @@ struct StoredDataTests {
     func table(on store: SQLStore, of commit: String) async throws {
         let (server, dump) = try await store.start(withTableOf: commit)
         let rows = try server.lockRows()
-        let outcome = try await CLI.run(["init"], on: [server.url(user: SQLUser.admin.login)])
+        // A quarantine would replace the marker before it has been checked.
+        let outcome = try await CLI.run(["init", "--quarantine", "off"], on: [server.url(user: SQLUser.admin.login)])
         #expect(outcome.status == .exited(0), "\(outcome.lines)")
         #expect(outcome.lines.joined().contains("was migrated") == (commit != "82e0f0aa"))
         #expect(try server.lockRows() == rows)

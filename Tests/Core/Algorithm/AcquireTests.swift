@@ -86,7 +86,7 @@ struct AcquireTests {
             (.milliseconds(50), .microseconds(47_500)),
             (.seconds(1), .milliseconds(988)),
             (.seconds(10), .milliseconds(9_898)),
-            (.seconds(60), .milliseconds(59_398)),
+            (.seconds(30), .milliseconds(29_698)),
         ])
     func validity(ttl: Nanoseconds, validity: Nanoseconds) {
         play { script in

@@ -263,7 +263,7 @@ struct PauseTests {
 
     @Test("A loss by maximum hold does not name a pause")
     func unrelatedLoss() {
-        play(nodes: 1) { script in
+        play(nodes: 1, { $0.quarantineLength = .covering(.seconds(100)) }) { script in
             let lock = script.hold(ttl: .seconds(100), maximumHold: .seconds(50))
             script.pause(for: .seconds(44))
             script.extend(lock)

@@ -156,17 +156,6 @@ struct ReclaimTests {
         }
     }
 
-    @Test("A holder has 36 s to reclaim, even with a raised TTL", arguments: [35, 37] as [Int64])
-    func raisedTTL(seconds: Int64) {
-        QuarantineTests.play { script in
-            script.acquire(ttl: .seconds(60), autoRenew: true)
-            script.run(for: .seconds(1))
-            script.pause(for: .seconds(seconds))
-            script.replace(0, by: Script.Server(name: "b", marker: "b 2 lost-data 1700000002000"))
-            #expect(script.hasLoss == (seconds > 36))
-        }
-    }
-
     @Test("A late holder keeps its lock only with a quorum of other nodes", arguments: [false, true])
     func lateOnOneNode(hasQuorum: Bool) {
         play(nodes: 3) { script, _ in

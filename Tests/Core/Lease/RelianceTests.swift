@@ -46,7 +46,8 @@ struct RelianceTests {
     @Test("Under the shortest safe quarantine, renewals and their retries are in time", arguments: [false, true])
     func frequentRenewals(autoRenew: Bool) {
         play(nodes: 1, { $0.quarantineLength = .init(.seconds(8)) }) { script in
-            _ = script.hold(ttl: .seconds(600), autoRenew: autoRenew)
+            script.acquire(ttl: .seconds(600), autoRenew: autoRenew)
+            script.run()
             script.advance(by: .seconds(1))
             for _ in 1...4 {
                 script.reply(0, .error("BUSY"))

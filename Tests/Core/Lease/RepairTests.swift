@@ -225,7 +225,7 @@ struct RepairTests {
 
     @Test("A repair does not wait for a primary check")
     func unconfirmedServer() {
-        play { script in
+        play({ $0.quarantineLength = .covering(.seconds(60)) }) { script in
             script[server: 2].replicas = .lagging
             script.refusesPrimaryChecks = true
             script.disconnect(2)

@@ -317,7 +317,7 @@ struct LoadTests {
 
     /// Asks for 30 locks, and lets the node grant one every 50 ms, for this many of them.
     private func crowd(granting count: Int, _ script: Script) {
-        for key in 0..<30 { script.acquire("\(key)", ttl: .seconds(60), wait: .seconds(60)) }
+        for key in 0..<30 { script.acquire("\(key)", ttl: .seconds(30), wait: .seconds(60)) }
         for _ in 0..<count {
             script.advance(by: .milliseconds(250))
             script.reply(0, .granted)

@@ -474,7 +474,7 @@ struct EtcdTests {
             return (text, -1)
         }
         let made = try await redlock("init", "--never-used", "--node", server.url)
-        #expect(made == ("\(server.name): declared empty; ready to grant locks", 0))
+        #expect(made == ("\(server.name): declared empty the nodes are ready to grant locks", 0))
         let doctor = try await redlock("doctor", "--time-limit", "20s", "--node", server.url)
         #expect(doctor.status == 0)
         #expect(doctor.text.contains("votes") && doctor.text.contains("etcd"), "\(doctor.text)")

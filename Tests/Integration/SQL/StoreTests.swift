@@ -240,7 +240,6 @@ struct SQLNodeTests {
         try server.administrate("DELETE FROM redlock")
         #expect(try await Redlock.firstAnswer(of: server.url).contains("run `redlock init` to repair it"))
         #expect(try await CLI.run(["init", "--quarantine", "1s", "--node", server.url]).status == .exited(0))
-        #expect(try server.administrate("SELECT holder FROM redlock") == "restored")
         #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
     }
 

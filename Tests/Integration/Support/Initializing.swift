@@ -3,7 +3,8 @@ import RedlockIO
 import RedlockRedis
 import RedlockTestSupport
 
-/// Declares nodes of any store empty, as `redlock init --never-used` does, so that they grant at once with the quarantine on.
+/// Declares nodes of any store empty, as `redlock init --never-used` does, so that they grant at once with the
+/// quarantine on.
 ///
 /// The functions that start servers call this, unless they get `isInitialized: false`. Each key prefix and each
 /// database has its own data-loss marker, so a test that uses one calls this again. Unlike the command, this function

@@ -88,16 +88,15 @@ struct FailoverServiceTests {
         let cluster = try await startCluster(nodes: 3)
         try await RedisNode(server: cluster.nodes[0]).restart()
         let doctor = "$R doctor --time-limit 30s || true"
-        try await cluster.expect(doctor, saying: "redlock run any -- true")
-        try await cluster.expect("$R run --node-timeout 10s any -- true")
+        try await cluster.expect(doctor, saying: "run `redlock init`")
+        try await cluster.start("exec $R init").skip(to: "waiting 3")
         try await cluster.expect(doctor, saying: "ends by itself")
     }
 
-    @Test("A long TTL does not lengthen the quarantine of other clients")
+    @Test("A long TTL does not lengthen the quarantine")
     func longLock() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await RedisNode(server: cluster.nodes[0]).restart()
-        try await cluster.start("exec $R acquire --ttl 30m -n deploy").skip(to: "a flush; 6")
-        try await cluster.start("exec $R run -n other -- true").skip(to: "a flush; 3")
+        try await cluster.start("exec $R acquire --ttl 30m -n deploy").skip(to: "a flush; 3")
     }
 }

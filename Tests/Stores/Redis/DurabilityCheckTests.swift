@@ -17,7 +17,8 @@ struct DurabilityCheckTests {
         arguments: [
             ("", true), ("aof_rewrite_in_progress:1\naof_last_rewrite_time_sec:0", true),
             ("aof_rewrite_in_progress:1", false), ("aof_last_write_status:err", false),
-            ("aof_last_bgrewrite_status:err", false), ("master_replid2:a1", false), ("redis_mode:cluster", false),
+            ("aof_last_bgrewrite_status:err", false), ("master_replid2:a1", false),
+            ("# Server\nredis_mode:cluster", false),
         ])
     func state(fields: String, isConfirmed: Bool) {
         let probe: [Reply] = [.text(fields), .text(Self.healthy), .null, .null, .null, .null]

@@ -139,7 +139,7 @@ struct MarkerCheckTests {
     mutating func probeBeforeGrant() throws {
         write(.ask(.identity), Self.acquire)
         try receiveProbe(marker: .text("new"))
-        try receive(.ok, .text("new"))
+        try receive(.ok, .text("new"), Self.stats)
         #expect(answers.count == 2 && answers.last == .granted)
     }
 
@@ -158,7 +158,7 @@ struct MarkerCheckTests {
         let skips = [reader.skipNextExpected(), reader.skipNextExpected()]
         #expect(skips == [true, false], "only one AUTH is in flight")
         write(Self.acquire)
-        try receive(Self.marker, .ok, .null, Self.marker)
+        try receive(Self.marker, Self.stats, .ok, .null, Self.marker, Self.stats)
         #expect(answers.map(\.vote) == [.granted, .heldByAnother])
     }
 }

@@ -38,15 +38,15 @@ struct ServerInfoReaderTests {
             ("aof_enabled:1 aof_rewrite_in_progress:1 aof_last_rewrite_time_sec:4", "always", .everyWrite),
         ] as [(String, String?, ServerInfo.Persistence.DiskSync)])
     func diskSync(fields: String, fsync: String?, expected: ServerInfo.Persistence.DiskSync) {
-        let setting = fsync.map { Reply.list([.text("appendfsync"), .text($0)]) } ?? .error("NOPERM")
+        let settings: [Reply] = fsync.map { [.text("appendfsync"), .text($0)] } ?? []
         let info = InfoText(fields.split(separator: " ").joined(separator: "\r\n"))
-        #expect(ServerInfo.Persistence(info, settings: [setting]).diskSync == expected)
+        #expect(ServerInfo.Persistence(info, settings: settings).diskSync == expected)
     }
 
     @Test("A snapshot holds the sync back only with no-appendfsync-on-rewrite", arguments: ["yes", "no"])
     func pausedSync(setting: String) {
         let info = InfoText("aof_enabled:1\r\nrdb_bgsave_in_progress:1")
-        let settings = [Reply.list([.text("no-appendfsync-on-rewrite"), .text(setting)])]
+        let settings = [Reply.text("no-appendfsync-on-rewrite"), .text(setting)]
         #expect(
             ServerInfo.Persistence(info, settings: settings).diskSync == (setting == "yes" ? .pending : .everySecond))
     }

@@ -90,7 +90,8 @@ struct DataLossTracker: Sendable {
             proposedID = nil
             return
         }
-        let isNewLoss = isNew || info.marker != before?.marker
+        let wasOverwritten = info.marker != nil && info.marker != before?.marker
+        let isNewLoss = isNew || wasOverwritten
         // Restart the quarantine if this client's data-loss marker is missing. The node has either rejected the marker
         // or been flushed again, so the keys that holders reclaimed may be missing too.
         let isProposalMissing = proposedID != nil && !isMarkerDenied
@@ -144,7 +145,8 @@ struct DataLossTracker: Sendable {
             proposedID = proposal.id
             return proposal
         }
-        // A new process may have taken the emptied server for a new one. Correct that, so that `--never-used` is refused.
+        // A new process may have taken the emptied server for a new one. Correct that, so that `--never-used` is
+        // refused.
         guard marker.cause == .firstUse, loss.cause > .firstUse, seen.looksNew(policy) else { return nil }
         marker.cause = loss.cause
         return marker
@@ -179,8 +181,8 @@ extension ServerInfo {
         return wasInFullQuarantine ? .lostData : .durableRestart
     }
 
-    /// Whether the server shows no sign of earlier use: it has no marker and has evicted nothing, or its first marker is
-    /// younger than one quarantine.
+    /// Whether the server shows no sign of earlier use: it has no marker and has evicted nothing, or its first marker
+    /// is younger than one quarantine.
     package func looksNew(_ policy: Policy) -> Bool {
         guard let stored = ownMarker, let clock else { return marker == nil && evictions ?? 0 == 0 }
         return [.firstUse, .declaredEmpty].contains(stored.cause) && stored.isWithin(policy.quarantine.full, of: clock)

@@ -152,7 +152,7 @@ struct AliasTests {
             while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
             script.connected(0, again)
             let asked = script.sent(0).count
-            script.acquire("another")
+            script.acquire("another", wait: .seconds(60))
             #expect(script.sent(0).count > asked)
             #expect(script.sent(1).isEmpty)
             #expect(Self.pairs(script) == [[1, 0]], "once")
