@@ -46,7 +46,7 @@ package struct Initialization: Sendable {
     /// Whether a quorum of the nodes grants locks.
     package var isReady: Bool { policy.quorum.isMet(by: usable) }
 
-    /// Prepares the nodes, and waits for at most one quarantine. Cancellation ends only that wait.
+    /// Prepares the nodes, and waits until they grant. Cancellation ends only that wait.
     ///
     /// - Parameter report: Receives a line for each step.
     package mutating func run(neverUsed: Bool, report: (String) -> Void) async {
@@ -62,15 +62,28 @@ package struct Initialization: Sendable {
             let seconds = (quarantine.until - Self.now).secondsRoundedUp
             report("\(addresses[node]): \(quarantine.cause); waiting \(seconds) s for the quarantine to end")
         }
-        let deadline = Self.now + policy.quarantine.full + Self.interval
-        while isReady, let end = usable.compactMap({ quarantines[$0]?.until }).max(), end <= deadline, !Task.isCancelled
-        {
-            try? await Task.sleep(for: Duration(min(end - Self.now, Self.interval)))
-            await perform(report) { $0.look() }
-        }
+        await wait(report)
         for node in usable {
             guard let quarantine = quarantines[node] else { continue }
             drop(node, because: "still in quarantine: \(quarantine.cause)")
+        }
+    }
+
+    /// Waits for one quarantine for the nodes that have answered, and for a second one if a quorum needs that. So a
+    /// node may restart or be unreachable meanwhile, but one that keeps evicting does not block the caller for ever.
+    private mutating func wait(_ report: (String) -> Void) async {
+        guard isReady else { return }
+        let (answered, earlierProblems) = (usable, problems)
+        let round = policy.quarantine.full + Self.interval
+        let start = Self.now
+        while !Task.isCancelled {
+            let granting = usable.filter { quarantines[$0] == nil }
+            let limit = policy.quorum.isMet(by: granting) ? round : round * 2
+            guard granting != answered, Self.now < start + limit else { return }
+            let end = usable.compactMap { quarantines[$0]?.until }.min() ?? .distantFuture
+            try? await Task.sleep(for: Duration(min(end - Self.now, Self.interval)))
+            (usable, problems) = (answered, earlierProblems)
+            await perform(report) { $0.look() }
         }
     }
 

@@ -13,7 +13,7 @@ extension Redlock {
     ///   if no client has ever had a lock on them, and never at the start of a service:** a Redis that has restarted
     ///   without its data looks new too, and would grant locks that are still held.
     /// - Throws: `RedlockError` with the code `unavailable` if a table cannot be prepared, if no quorum is ready after
-    ///   one quarantine, or if the task is cancelled during that wait. With `neverUsed`, also if any node does not
+    ///   two quarantines, or if the task is cancelled during that wait. With `neverUsed`, also if any node does not
     ///   answer, or if one is in quarantine and one has been used. Each step on a node may take 10 s, and cancellation
     ///   does not interrupt it.
     public func initializeNodes(neverUsed: Bool = false) async throws(RedlockError) {

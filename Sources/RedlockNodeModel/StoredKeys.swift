@@ -274,7 +274,8 @@ extension StoredKeys {
         if command.operation == .ask(.clock) { return (.clock(microseconds: reading / 1_000), .nothing) }
         if case .replaceMarker(let text, let expected) = command.operation {
             if let error = writeError { return (.error(error), .nothing) }
-            guard marker == expected else { return (.refused(), .nothing) }
+            let isLate = expected == nil && reading > DataLossMarker(text)?.writeDeadline?.count ?? .max
+            guard marker == expected, !isLate else { return (.refused(), .nothing) }
             marker = text
             return (.granted, .nothing)
         }

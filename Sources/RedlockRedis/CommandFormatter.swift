@@ -36,8 +36,9 @@ package struct CommandFormatter {
             return end()
         case .ask: return parts(of: command).flatMap(\.self)
         case .replaceMarker(let text, let old):
-            return format(
-                ["EVAL", Script.replaceMarker.source, "1"].words + [keys.marker] + [text, old].compactMap { $0 }.words)
+            let deadline = DataLossMarker(text)?.writeDeadline.map { String($0.millisecondsRoundedUp) }
+            let arguments = [text, deadline ?? "", old].compactMap { $0 }
+            return format(["EVAL", Script.replaceMarker.source, "1"].words + [keys.marker] + arguments.words)
         case .write(let value, let milliseconds):
             let arguments = [String(value.version), value.stored, milliseconds.map(String.init)].compactMap { $0 }
             return format(["EVAL", Script.write.source, "1"].words + [command.key] + arguments.words)

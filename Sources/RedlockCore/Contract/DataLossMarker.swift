@@ -37,6 +37,18 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
     package var cause: Cause
     /// The time at which a client first noticed the data loss, in nanoseconds since 1970 on the node's clock.
     package var noticedAt: Nanoseconds
+    /// For a durable restart, when the last full quarantine before it began. Whether that one was still running depends
+    /// on its length, so each client decides that for itself.
+    var earlierLossAt: Nanoseconds?
+
+    /// When the node's latest full quarantine began; nil if it has had none.
+    var lastLossAt: Nanoseconds? { cause > .durableRestart ? noticedAt : earlierLossAt }
+
+    /// The node's time after which it must not accept this marker in place of none; nil if the marker has no time.
+    ///
+    /// A compare-and-swap cannot tell two flushes apart, so a delayed write could backdate the second one. Within this
+    /// limit, the margin of the quarantine covers that.
+    package var writeDeadline: Nanoseconds? { noticedAt == .zero ? nil : noticedAt + QuarantineLength.margin }
 
     /// Creates a marker. It becomes stale when the server's incarnation changes, for example when Redis restarts.
     ///
@@ -62,19 +74,30 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
     /// Whether the marker was written in the last `period`, by the node's `clock`.
     func isWithin(_ period: Nanoseconds, of clock: Nanoseconds) -> Bool { clock < noticedAt + period }
 
-    /// The stored text: `INCARNATION ID CAUSE MILLISECONDS`.
+    /// Whether a full quarantine of this `length` was running at `clock`, as far as this marker shows.
+    func showsQuarantine(of length: Nanoseconds, at clock: Nanoseconds) -> Bool {
+        lastLossAt.map { clock < $0 + length } ?? false
+    }
+
+    /// The ``cause`` for a client with this quarantine. A durable restart does not end a full one.
+    func cause(under length: QuarantineLength) -> Cause {
+        cause == .durableRestart && showsQuarantine(of: length.full, at: noticedAt) ? .lostData : cause
+    }
+
+    /// The stored text: `INCARNATION ID CAUSE MILLISECONDS`, and the ``earlierLossAt`` if there is one.
     package var description: String {
         "\(incarnation) \(String(id, radix: 16)) \(cause.rawValue) \(noticedAt.millisecondsRoundedUp)"
+            + (earlierLossAt.map { " \($0.millisecondsRoundedUp)" } ?? "")
     }
 
     /// Parses a ``description``; returns nil for any other text, such as the word `restored` that operators write.
     package init?(_ text: String) {
         let words = text.utf8.split(separator: UInt8(ascii: " ")).map(Substring.init)
-        guard words.count == 4, let id = UInt64(words[1], radix: 16), let cause = Cause(rawValue: String(words[2])),
-            let milliseconds = Int64(words[3])
+        let times = words.dropFirst(3).compactMap { Int64($0).map(Nanoseconds.init(clampingMilliseconds:)) }
+        guard (1...2).contains(times.count), words.count == 3 + times.count, let id = UInt64(words[1], radix: 16),
+            let cause = Cause(rawValue: String(words[2]))
         else { return nil }
-        self.init(
-            incarnation: String(words[0]), id: id, cause: cause,
-            noticedAt: Nanoseconds(clampingMilliseconds: milliseconds))
+        self.init(incarnation: String(words[0]), id: id, cause: cause, noticedAt: times[0])
+        earlierLossAt = times.dropFirst().first
     }
 }

@@ -46,14 +46,21 @@ extension Script {
     /// Replaces the ``DataLossMarker`` if it still has the expected value (compare-and-swap).
     ///
     /// - KEYS: the marker.
-    /// - ARGV: the new value; the expected value, omitted if the key is expected to be missing.
+    /// - ARGV: the new value; its ``DataLossMarker/writeDeadline`` in milliseconds, or an empty string; the expected
+    ///   value, omitted if the key is expected to be missing.
     /// - Returns 1 if the marker was replaced, and 0 if not.
     package static let replaceMarker = Script(
         """
         \(keyHelpers)
         checkMemory(KEYS[1])
-        if redis.call('GET', KEYS[1]) ~= (ARGV[2] or false) then
+        if redis.call('GET', KEYS[1]) ~= (ARGV[3] or false) then
             return 0
+        end
+        if ARGV[2] ~= '' and not ARGV[3] then
+            local time = redis.pcall('TIME')
+            if not time.err and time[1] * 1000 + time[2] / 1000 > tonumber(ARGV[2]) then
+                return 0
+            end
         end
         redis.call('SET', KEYS[1], ARGV[1])
         return 1

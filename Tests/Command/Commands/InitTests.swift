@@ -39,6 +39,15 @@ struct InitTests {
         #expect(try await Redlock.firstAnswer(of: cluster.urls[0]).hasPrefix("quarantined"))
     }
 
+    @Test("Plain `init` outlasts a restart during its wait")
+    func restartMeanwhile() async throws {
+        let cluster = try await startCluster(nodes: 1, persistence: .none, isInitialized: false)
+        let call = try cluster.start("exec $R init --quarantine 6s")
+        await call.skip(to: "waiting")
+        try await RedisNode(server: cluster.nodes[0]).restart()
+        await call.expect(exit: 0, ["the nodes are ready to grant locks"])
+    }
+
     @Test("Plain `init` needs only a quorum, and `--never-used` all nodes")
     func minority() async throws {
         let cluster = try await startCluster(nodes: 3)

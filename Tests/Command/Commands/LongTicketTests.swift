@@ -70,7 +70,7 @@ struct LongTicketTests {
     @Test("An existing ticket is still extended on a server without a log, with a warning")
     func extend() async throws {
         let cluster = try await startCluster(nodes: 1, persistence: .none)
-        try await cluster.expect("$R extend $LOOK $($ACQUIRE --quarantine 1h r)", saying: "was extended, but")
+        try await cluster.expect("$R extend $LOOK $($ACQUIRE --quarantine 2h r)", saying: "was extended, but")
     }
 
     @Test(

@@ -38,7 +38,7 @@ struct ManagedServiceTests {
         #expect(NodeFindings.failover(of: topology, expected: expected).severity == .warning, "the TTL alone")
         var settings = Settings.standard
         settings.quarantineLength = .covering(expected.ttl)
-        expected.policy = Policy(settings, nodes: 1)
+        expected.policy = Policy(settings, stores: [.redis])
         #expect(NodeFindings.failover(of: topology, expected: expected).severity == .note)
         #expect(NodeFindings.failover(of: topology, replicas: 0, expected: expected).code == .noReplica)
         topology.detectionTime = .seconds(10)

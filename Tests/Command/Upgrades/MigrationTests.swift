@@ -1,4 +1,5 @@
 #if PostgreSQL || MySQL
+import Redlock
 import RedlockHost
 import RedlockIO
 import RedlockServers

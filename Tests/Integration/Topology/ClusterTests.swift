@@ -24,7 +24,7 @@ struct ClusterTests {
             for kind in --shared '--permits 3' --fencing '--at-least 10ms'; do $RUN $kind 'a}b' -- true; done
             $RUN --fencing '{x}a' '{x}b' -- true
             $RUN --once 2030-01-01T03:00 daily -- true; $RUN --once 2030-01-01T03:00 daily -- false || test $? = 77
-            for name in held3 held2 held1; do last=$ticket; ticket=$($ACQUIRE $name); done
+            for name in held3 held2 held1; do last=$ticket; ticket=$($ACQUIRE --ttl 30s $name); done
             export REDLOCK_NODES=redis+cluster://\(hosts[1]),\(hosts[2])
             $RUN -n held1 -- true || test $? = 75
             $R release $last

@@ -17,7 +17,7 @@ struct SentinelTests {
     func subcommands() async throws {
         let set = try await LocalSentinels.start()
         try await set.expect(
-            "set -e; $R init --never-used; t=$($ACQUIRE --fencing held); $R status $LOOK --prefix h; "
+            "set -e; $R init --never-used; t=$($ACQUIRE --ttl 30s --fencing held); $R status $LOOK --prefix h; "
                 + "$R break $LOOK -y --owner ${t:9:8} held; "
                 + "$R admin forget-counters --older-than 1h; $R doctor --time-limit 60s || test $? = 1",
             saying: "held", "1 counters", "a set of Sentinels",
@@ -76,7 +76,7 @@ struct SentinelTests {
             sentinel.command("SENTINEL", "MONITOR", "main", "127.0.0.1", "\(stranger.nodes[index].port)", "2")
         }
         spoil(0)
-        try await set.expect("$ACQUIRE -n r")
+        try await set.expect("$ACQUIRE --ttl 30s -n r")
         #expect(set.servers.hasKey("r") && !stranger.hasKey("r"))
         spoil(1)
         try await set.expect("$R run -n s -- true", exits: 69)

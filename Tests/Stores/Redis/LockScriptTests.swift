@@ -37,6 +37,17 @@ struct LockScriptTests {
         #expect(number("ZADD", Self.holders, "XX", "CH", "1", "0 \(OwnerID(number: 1))") == 1)
     }
 
+    @Test("A first marker that arrives late is refused, because a flush may have followed its time")
+    func lateMarker() throws {
+        server.command("FLUSHALL")
+        let now = Nanoseconds.seconds(try #require(number("EVAL", "return tonumber(redis.call('TIME')[1])", "0")))
+        let answers = [now - .seconds(6), now + .seconds(60)].map {
+            let marker = DataLossMarker(incarnation: "a", id: 1, cause: .firstUse, noticedAt: $0)
+            return cluster.answer(to: Command(marker: marker.description, insteadOf: nil))
+        }
+        #expect(answers == [.refused(), .granted])
+    }
+
     @Test("An expired permit is neither extended nor restored once another client has taken it")
     func expiredPermit() {
         expireFirstPermit()

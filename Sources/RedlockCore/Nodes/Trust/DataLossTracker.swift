@@ -78,7 +78,7 @@ struct DataLossTracker: Sendable {
 
         if let (marker, age) = info.validMarker(policy) {
             share(marker.cause, since: askedAt - age, policy: policy)
-            let stored = DataLoss(cause: marker.cause, noticedAt: context.now - age)
+            let stored = DataLoss(cause: marker.cause(under: policy.quarantine), noticedAt: context.now - age)
             if isNew {
                 recordChange(
                     storedAs: stored, lastContact: before == nil ? nil : lastContact, mayBeBrief: mayBeBrief,
@@ -90,8 +90,8 @@ struct DataLossTracker: Sendable {
             proposedID = nil
             return
         }
-        let wasOverwritten = info.marker != nil && info.marker != before?.marker
-        let isNewLoss = isNew || wasOverwritten
+        // Without a clock, the marker could not be read.
+        let isNewLoss = isNew || (info.clock != nil && info.marker != before?.marker)
         // Restart the quarantine if this client's data-loss marker is missing. The node has either rejected the marker
         // or been flushed again, so the keys that holders reclaimed may be missing too.
         let isProposalMissing = proposedID != nil && !isMarkerDenied
@@ -141,7 +141,8 @@ struct DataLossTracker: Sendable {
     mutating func proposeMarker(policy: Policy, random: () -> UInt64) -> DataLossMarker? {
         guard policy.quarantines, let seen, let clock = seen.clock else { return nil }
         guard var marker = seen.validMarker(policy)?.marker else {
-            let proposal = DataLossMarker(for: seen, random: random(), cause: loss.cause, noticedAt: clock)
+            var proposal = DataLossMarker(for: seen, random: random(), cause: loss.cause, noticedAt: clock)
+            if loss.cause == .durableRestart { proposal.earlierLossAt = seen.parsedMarker?.lastLossAt }
             proposedID = proposal.id
             return proposal
         }
@@ -177,8 +178,7 @@ extension ServerInfo {
         guard mayBeBrief, let clock, kept != .deposed, kept.incarnation != incarnation, evictions ?? 0 == 0 else {
             return .lostData
         }
-        let wasInFullQuarantine = kept.cause > .durableRestart && kept.isWithin(policy.quarantine.full, of: clock)
-        return wasInFullQuarantine ? .lostData : .durableRestart
+        return kept.showsQuarantine(of: policy.quarantine.full, at: clock) ? .lostData : .durableRestart
     }
 
     /// Whether the server shows no sign of earlier use: it has no marker and has evicted nothing, or its first marker

@@ -13,8 +13,9 @@ package struct QuarantineLength: Hashable, Sendable {
     package static let shortestSafe = Nanoseconds.seconds(8)
     /// The time within which a holder normally notices a data loss and reclaims its key.
     package static let reaction = Nanoseconds.seconds(3)
-    /// The time for which an old primary may still accept renewals after a failover (``PrimaryCheck``).
-    private static let failoverMargin = Nanoseconds.seconds(5)
+    /// The part of the length that no holder relies on. For so long, an old primary may still accept renewals after a
+    /// failover (``PrimaryCheck``).
+    static let margin = Nanoseconds.seconds(5)
 
     package let full: Nanoseconds
 
@@ -23,14 +24,14 @@ package struct QuarantineLength: Hashable, Sendable {
     /// The shortest length, in whole seconds, under which a holder may rely on this TTL. It allows for 1% of clock
     /// drift, and for an old primary's renewals.
     package static func covering(_ ttl: Nanoseconds) -> QuarantineLength {
-        QuarantineLength(.seconds((ttl + ttl / 100).secondsRoundedUp) + failoverMargin)
+        QuarantineLength(.seconds((ttl + ttl / 100).secondsRoundedUp) + margin)
     }
 
     /// Whether every lease ends before the quarantine does. Otherwise safety depends on the ``Reclaim``.
     package var isSafe: Bool { full >= Self.shortestSafe }
 
     /// The longest time for which a lease is valid after a grant or a renewal; unlimited unless the length ``isSafe``.
-    package var reliance: Nanoseconds { isSafe ? (full - Self.failoverMargin) * 100 / 101 : .forever }
+    package var reliance: Nanoseconds { isSafe ? (full - Self.margin) * 100 / 101 : .forever }
 
     /// ``reaction``, or the whole quarantine if that is shorter.
     package var brief: Nanoseconds { min(full, Self.reaction) }

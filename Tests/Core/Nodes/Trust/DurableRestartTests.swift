@@ -39,6 +39,10 @@ struct DurableRestartTests {
             (Script.Server(name: "b", marker: "a 1 empty 0", evictions: 1, durability: .confirmed), 36),
             (server(marker: "a 1 empty 0", .refuted("")), 36), (server(marker: "a 1 empty 0", nil), 36),
             (server(marker: "b 1 durable-restart \(start)", nil), 36),
+            // The writer had a shorter quarantine, which had ended.
+            (server(marker: "b 1 durable-restart \(start) \(start - 35_000)"), 36),
+            (server(marker: "a 1 durable-restart \(start) \(start - 35_000)"), 36),
+            (server(marker: "b 1 durable-restart \(start) \(start - 36_000)"), 3),
         ] as [(Script.Server, Int64)])
     func lengths(server: Script.Server, seconds: Int64) {
         QuarantineTests.play { script in
@@ -59,6 +63,30 @@ struct DurableRestartTests {
             #expect(!script.wasGranted(lock))
             script.run(for: .milliseconds(1))
             #expect(script.wasGranted(lock) && script.wasGranted(held) && script.hasKey(0, "held"))
+        }
+    }
+
+    @Test(
+        "The marker of a restart keeps the start of the last full quarantine",
+        arguments: ["lost-data", "durable-restart 9"])
+    func earlierLoss(words: String) {
+        QuarantineTests.play { script in
+            script[server: 0] = Self.server(marker: "a 1 \(words) 7")
+            script.run()
+            #expect(script[server: 0].marker?.hasSuffix(" durable-restart \(Self.start) 7") == true)
+        }
+    }
+
+    @Test("A flush before the marker of the restart could be stored gets the full quarantine")
+    func flushBeforeMarker() {
+        var tracker = DataLossTracker()
+        let context = Context(now: Instant(nanoseconds: 0), policy: Policy(.standard, nodes: 1))
+        for (marker, cause) in [("a 1 empty 0", DataLossMarker.Cause.durableRestart), (nil, .lostData)] {
+            var info = ServerInfo(incarnation: "b", clock: .seconds(1_000), marker: marker)
+            info.durability = .confirmed
+            tracker.observe(
+                info, isHandshake: marker != nil, askedAt: context.now, lastContact: context.now, at: context)
+            #expect(tracker.proposeMarker(policy: context.policy) { 1 }?.cause == cause)
         }
     }
 
