@@ -14,10 +14,14 @@ internal import RedlockSQL
 /// a new client would do, and wait until that client could get a lock.* That is safe at any time.
 ///
 /// Only an operator knows that nodes were never used. On that word, they are declared empty, provided that all of them
-/// answer and look new. If one node has been used, the others may be empty because they have lost their locks.
+/// answer and look new. If one node has been used, the others may be empty because they have lost their locks. Every
+/// node gets a marker before the first is declared, so a second call can tell an unfinished declaration from a loss.
 package struct Initialization: Sendable {
     /// The time between two looks at nodes in quarantine. Each look needs a new connection.
     private static let interval = Nanoseconds.seconds(3)
+
+    /// The time for which nodes may still be starting, as when they boot beside this process.
+    private static let startAllowance = Nanoseconds.seconds(10)
 
     /// What was done since the last report, one line for each step.
     private var notes: [String] = []
@@ -50,6 +54,7 @@ package struct Initialization: Sendable {
     ///
     /// - Parameter report: Receives a line for each step.
     package mutating func run(neverUsed: Bool, report: (String) -> Void) async {
+        await waitForStart(report)
         await perform(report) { $0.makeTables() }
         // A table that is missing, outdated or a stranger's needs the operator, even if the other nodes are a quorum.
         guard problems.isEmpty else { return usable = NodeSet() }
@@ -67,6 +72,16 @@ package struct Initialization: Sendable {
             guard let quarantine = quarantines[node] else { continue }
             drop(node, because: "still in quarantine: \(quarantine.cause)")
         }
+    }
+
+    private mutating func waitForStart(_ report: (String) -> Void) async {
+        let deadline = Self.now + Self.startAllowance
+        guard await perform(report, { $0.lacksQuorumThroughOutage() }) == true, Self.now < deadline else { return }
+        report("waiting for a quorum of the nodes to answer")
+        repeat {
+            try? await Task.sleep(for: .milliseconds(500))
+        } while await perform(report, { $0.lacksQuorumThroughOutage() }) == true && Self.now < deadline
+            && !Task.isCancelled
     }
 
     /// Waits for one quarantine for the nodes that have answered, and for a second one if a quorum needs that. So a
@@ -116,6 +131,20 @@ package struct Initialization: Sendable {
 // MARK: - The steps, which block
 
 extension Initialization {
+    /// Whether too many nodes are down or starting. Other faults do not pass by themselves, so they do not count.
+    private func lacksQuorumThroughOutage() -> Bool {
+        var answering = NodeSet()
+        for node in usable where !policy.quorum.isMet(by: answering) {
+            do {
+                _ = try MarkerEditor(addresses[node], keys: keySpaces[0], for: .locks)
+            } catch let failure as MarkerEditor.Failure where failure.isOutage {
+                continue
+            } catch {}
+            answering.insert(node)
+        }
+        return !policy.quorum.isMet(by: answering)
+    }
+
     /// Creates, migrates or repairs the lock table on each SQL node. Other nodes need no table.
     private mutating func makeTables() {
         #if PostgreSQL || MySQL
@@ -137,26 +166,30 @@ extension Initialization {
     /// Returns false if a node is in quarantine and cannot be declared empty, or has not answered.
     private mutating func declareEmpty() -> Bool {
         let nodes = usable.compactMap { node in editors(of: node).map { (index: node, editors: $0) } }
-        let pending = nodes.filter { node in
-            node.editors.contains { FirstContact(with: $0.serverInfo, at: Self.now, policy: policy).quarantine != nil }
+        func showing(_ test: (ServerInfo) -> Bool) -> [Int] {
+            nodes.filter { $0.editors.contains { test($0.serverInfo) } }.map(\.index)
         }
-        let used = nodes.filter { !$0.editors.allSatisfy { $0.serverInfo.looksNew(policy) } }
+        func onAll(_ step: (MarkerEditor) throws -> Void) -> Bool {
+            nodes.allSatisfy { node in attempt(on: node.index) { _ in try node.editors.forEach(step) } != nil }
+        }
+        let policy = policy
+        let declared = showing { $0.ownMarker?.cause == .declaredEmpty }
+        // Read again, because a parallel call may have marked one node and declared another between the two reads.
+        _ = onAll { try $0.refresh() }
+        let hasLostMarker = !showing { $0.marker == nil }.isEmpty
+        let used = Set(showing { !$0.looksNew(policy) } + (hasLostMarker ? declared : [])).sorted()
         guard problems.isEmpty, used.isEmpty else {
+            let pending = showing { FirstContact(with: $0, at: Self.now, policy: policy).quarantine != nil }
             if problems.isEmpty, pending.isEmpty { return true }
-            problems += used.map { "\(addresses[$0.index]): node has been used, or has evicted keys" }
+            problems += used.map { "\(addresses[$0]): node has been used, or has evicted keys" }
             problems.append("no node was declared empty")
             return false
         }
-        let hasWaitingClients = nodes.contains { $0.editors.contains { $0.serverInfo.ownMarker?.cause == .firstUse } }
-        for (node, editors) in nodes {
-            let declared: Void? = attempt(on: node) { [policy] _ in
-                for editor in editors where editor.serverInfo.ownMarker?.cause != .declaredEmpty {
-                    try editor.declareEmpty(policy: policy)
-                }
-            }
-            guard declared != nil else { return false }
-            notes.append("\(addresses[node]): declared empty")
-        }
+        let hasWaitingClients = !showing { $0.ownMarker?.cause == .firstUse }.isEmpty
+        guard onAll({ _ = try $0.beginQuarantineIfDue(at: Self.now, policy: policy) }),
+            onAll({ if $0.serverInfo.ownMarker?.cause != .declaredEmpty { try $0.declareEmpty(policy: policy) } })
+        else { return false }
+        notes += nodes.map { "\(addresses[$0.index]): declared empty" }
         // Running clients see the declaration with their next probe.
         if hasWaitingClients { usleep(UInt32((policy.probeInterval * 5 / 4).count / 1_000)) }
         return true

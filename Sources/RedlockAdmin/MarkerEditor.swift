@@ -8,6 +8,8 @@ package import RedlockRedis
 package final class MarkerEditor {
     struct Failure: Error, CustomStringConvertible {
         let description: String
+        /// Whether the node has not answered, or has said that it is still starting.
+        var isOutage = false
     }
 
     /// The timeout for each step: connecting, and writing the marker.
@@ -68,17 +70,23 @@ package final class MarkerEditor {
         throw Failure(description: "a client has just changed the data-loss marker")
     }
 
-    /// Begins a quarantine if a client would begin one, and returns the quarantine that a new client now faces.
+    /// Begins a quarantine if a client would begin one, and returns the quarantine that a new client now faces. Throws
+    /// if the node refuses writes.
     func beginQuarantineIfDue(at now: Instant, policy: Policy) throws -> Quarantine? {
         let contact = FirstContact(with: serverInfo, at: now, policy: policy, random: .random(in: 0 ... .max))
-        if let marker = contact.marker { try store(marker) }
+        if let marker = contact.marker { try store(marker) } else { _ = try answer(to: .trialWrite) }
         return contact.quarantine
+    }
+
+    /// Reads the server's info again.
+    func refresh() throws {
+        if case .identity(.server(let info)) = try answer(to: Command(asking: .identity)) { serverInfo = info }
     }
 
     /// Replaces the marker unless another process has done so since it was read, and reads the server's info again.
     private func store(_ marker: DataLossMarker) throws {
         _ = try answer(to: Command(marker: marker.description, insteadOf: serverInfo.marker))
-        if case .identity(.server(let info)) = try answer(to: Command(asking: .identity)) { serverInfo = info }
+        try refresh()
     }
 
     private func answer(to command: Command) throws -> Answer? {
@@ -91,7 +99,9 @@ package final class MarkerEditor {
     private static func nextEvent(of transport: BlockingTransport) throws -> ConnectionEvent {
         let deadline = BootClock.nanoseconds + timeout.count
         while let event = transport.next(until: deadline) {
-            if case .closed(let reason, _) = event { throw Failure(description: reason) }
+            if case .closed(let reason, let kind) = event {
+                throw Failure(description: reason, isOutage: [.refused, .unreachable, .notReady].contains(kind))
+            }
             if case .handshakeError = event { continue }
             return event
         }

@@ -63,5 +63,6 @@ struct MarkerCheck {
 
 extension ReplyReader.ProtocolError {
     static let markerChanged = Self(
-        description: "the key \(DataLossMarker.name) has changed, possibly because of FLUSHALL")
+        description:
+            "the key \(DataLossMarker.name) has changed, as after FLUSHALL or when another client begins a quarantine")
 }

@@ -76,7 +76,7 @@ extension NodeFindings {
 }
 
 extension SetFindings {
-    /// Reports a quarantine that allows two holders, or that covers less than a TTL which the user has raised.
+    /// Reports a quarantine that allows two holders, or that covers less than the TTL.
     static func quarantineLength(_ expected: Expectations) -> [Finding] {
         let policy = expected.policy
         let length = policy.quarantine.full.secondsText
@@ -92,12 +92,14 @@ extension SetFindings {
                         + "see `redlock help quarantine`.")
             ]
         }
-        guard expected.ttl > max(policy.reliance, Settings.defaultTTL) else { return [] }
+        guard expected.ttl > policy.reliance else { return [] }
         return [
             Finding(
                 .note, code: .uncoveredTTL,
                 seen: "the TTL of \(expected.ttl.secondsText) is longer than the quarantine of \(length) covers",
-                risk: "A crashed holder blocks others for the whole TTL, but work survives no longer outage for it.",
+                risk:
+                    "Work survives only an outage that ends within \(policy.reliance.secondsText) of its last renewal, "
+                    + "though a crashed holder blocks others for the whole TTL.",
                 change: "If work must survive longer outages, set --quarantine "
                     + "\(QuarantineLength.covering(expected.ttl).full.secondsRoundedUp)s in all clients.")
         ]

@@ -6,7 +6,8 @@ import RedlockPlatform
 /// The options of all subcommands that hold locks, and their conversion to a client configuration.
 enum ClientOptions {
     static let quarantine = Option(
-        "quarantine", value: .text("TIME|off"), help: "pause after a node may have lost locks (36s)"
+        "quarantine", value: .text("TIME|off"),
+        help: "pause after a node may have lost locks; the same in all clients (36s)"
     )
     .orVariable(
         "REDLOCK_QUARANTINE")

@@ -13,8 +13,6 @@ enum QuarantineHelp {
 
         Choices that can give a lock two holders:
         \(Page.table(risky))
-
-        All clients need the same quarantine. Restart no node while they differ.
         """
 
     private static let safe = [
@@ -26,13 +24,15 @@ enum QuarantineHelp {
                 + "Nobody may then put an older copy in its place, or relax those settings"
         ),
         (
-            "--quarantine 12s",
-            "a shorter pause, but work survives an outage of only 3s instead of 20s. 8s or more is safe"
+            "12s in all clients",
+            "with REDLOCK_QUARANTINE or --quarantine: a shorter pause, but work survives an outage of only 3s "
+                + "instead of 20s. 8s or more is safe"
         ),
     ]
 
     private static let risky = [
         ("init --never-used", "skips the pause. Only for servers on which no client has ever had a lock"),
+        ("12s in one client", "it can overlap a holder that relies on the longer one"),
         ("a length below 8s", "a holder that is paused or cut off during the restart goes on beside the next one"),
         ("--quarantine off", "any holder can go on beside the next one. Only for tests"),
     ]

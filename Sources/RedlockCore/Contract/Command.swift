@@ -63,6 +63,10 @@ package struct Command: Hashable, Sendable {
         self.init(.replaceMarker(text, insteadOf: old), key: [], ownerID: OwnerID(number: 0))
     }
 
+    /// A write that changes nothing, to test whether a node accepts writes. It is a compare-and-set on the
+    /// ``DataLossMarker``, which always fails, because no marker has the value `trial`.
+    package static let trialWrite = Command(marker: "trial", insteadOf: "trial")
+
     /// The lock operation of this command; nil for a command that changes no lock.
     package var verb: Verb? { if case .verb(let verb) = operation { verb } else { nil } }
 

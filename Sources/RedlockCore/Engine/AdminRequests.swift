@@ -21,9 +21,7 @@ package struct AdminRequest: Sendable {
     /// Returns a request that reads each key's holders, expiry, fencing counter and waiters.
     package static func read(_ keys: [[UInt8]]) -> AdminRequest { .send(keys.map { Command(asking: .key, key: $0) }) }
 
-    /// A write that changes nothing, to test whether the nodes accept writes. It is a compare-and-set on the marker
-    /// (the key that detects data loss). The comparison always fails, because no marker has the value `trial`.
-    package static let trialWrite = AdminRequest.send([Command(marker: "trial", insteadOf: "trial")])
+    package static let trialWrite = AdminRequest.send([.trialWrite])
 
     /// Returns a request that deletes the key on every node where the key has this owner ID.
     package static func release(key: [UInt8], ownerID: OwnerID) -> AdminRequest {

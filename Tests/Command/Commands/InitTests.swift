@@ -26,9 +26,35 @@ struct InitTests {
     @Test("A second `--never-used` completes the first, also beside it")
     func interrupted() async throws {
         let cluster = try await startCluster(nodes: 3, isInitialized: false)
+        await (try cluster.start("exec $R init --quarantine 1h")).skip(to: "waiting")
         try await cluster.expect("$R init --never-used --node \(cluster.urls[0])")
         try await cluster.expect("seq 8 | xargs -P 8 -I {} $R init --never-used --quarantine 1h")
         #expect(cluster.values(of: "redlock:node").allSatisfy { $0?.contains(" empty ") == true })
+    }
+
+    @Test("`--never-used` refuses nodes that were emptied just after it had declared them")
+    func emptiedSoon() async throws {
+        let cluster = try await startCluster(nodes: 3, isInitialized: false)
+        try await cluster.expect("$R init --never-used")
+        for node in cluster.nodes.prefix(2) { node.command("FLUSHALL") }
+        for _ in 1...2 { try await cluster.expect("$R init --never-used", exits: 69, saying: "node has been used") }
+    }
+
+    @Test("Nodes that refuse writes are not called ready", arguments: ["maxmemory", "min-replicas-to-write"])
+    func refusedWrites(setting: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.nodes[0].command("CONFIG", "SET", setting, "1")
+        for option in ["", "--never-used"] { try await cluster.expect("$R init \(option)", exits: 69) }
+    }
+
+    @Test("Plain `init` waits for a server that is still starting")
+    func lateServer() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.nodes[0].kill()
+        let call = try cluster.start("exec $R init --quarantine 1s")
+        await call.skip(to: "waiting for a quorum")
+        try await RedisNode(server: cluster.nodes[0]).restart()
+        await call.skip(to: "the nodes are ready")
     }
 
     @Test("Plain `init` begins the quarantine, and returns when it has ended")

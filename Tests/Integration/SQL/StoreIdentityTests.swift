@@ -28,8 +28,6 @@ struct StoreIdentityTests {
     @Test("`init` declares no store empty if another of the nodes is in use", arguments: OtherStore.all)
     func besideUsedNode(on store: OtherStore) async throws {
         let used = try await startCluster(nodes: 1)
-        // The marker of an earlier run shows that the node has been used.
-        try await RedisNode(server: used.nodes[0]).restart()
         let server = try await store.start(isInitialized: false)
         try await used.expect(
             "$R init --never-used --node '\(used.urls[0])' --node '\(server.url)'", exits: 69, saying: "been used")
