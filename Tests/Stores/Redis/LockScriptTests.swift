@@ -41,11 +41,13 @@ struct LockScriptTests {
     func lateMarker() throws {
         server.command("FLUSHALL")
         let now = Nanoseconds.seconds(try #require(number("EVAL", "return tonumber(redis.call('TIME')[1])", "0")))
-        let answers = [now - .seconds(6), now + .seconds(60)].map {
+        var formatter = CommandFormatter()
+        let client = try BlockingClient(port: server.port)
+        let replies = [now - .seconds(6), now + .seconds(60)].map {
             let marker = DataLossMarker(incarnation: "a", id: 1, cause: .firstUse, noticedAt: $0)
-            return cluster.answer(to: Command(marker: marker.description, insteadOf: nil))
+            return client.send(formatted: formatter.format(Command(marker: marker.description, insteadOf: nil)))
         }
-        #expect(answers == [.refused(), .granted])
+        #expect(replies == [.integer(0), .integer(1)])
     }
 
     @Test("An expired permit is neither extended nor restored once another client has taken it")
@@ -141,8 +143,8 @@ struct LockScriptTests {
 
     @Test("The data-loss marker is replaced only if it has the expected value")
     func marker() {
-        func replace(_ arguments: String...) -> BlockingClient.Answer? {
-            server.command(["EVAL", Script.replaceMarker.source, "1", "m"] + arguments)
+        func replace(_ new: String, _ old: String...) -> BlockingClient.Answer? {
+            server.command(["EVAL", Script.replaceMarker.source, "1", "m", new, ""] + old)
         }
         let replies = [replace("a"), replace("b"), replace("b", "x"), replace("c", "a")]
         #expect(replies == [1, 0, 0, 1].map { .integer($0) })

@@ -465,7 +465,7 @@ struct QuarantineTests {
 
     @Test(
         "An incomplete or malformed data-loss marker is rejected",
-        arguments: ["", "a 1 empty", "a x empty 0", "a 1 empty 0 0", "a 1 other 0", "a 1 empty soon"])
+        arguments: ["", "a 1 empty", "a x empty 0", "a 1 empty 0 0 0", "a 1 other 0", "a 1 empty soon"])
     func badMarker(text: String) { #expect(DataLossMarker(text) == nil) }
 }
 
