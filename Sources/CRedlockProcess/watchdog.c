@@ -34,13 +34,15 @@ struct cprocess_watchdog {
     atomic_uint sequence;
     atomic_bool has_expired;
     atomic_bool is_finished;
-    atomic_bool is_expiry_acknowledged;
+    atomic_bool has_group;
+    atomic_bool is_dismissed;
 };
 
 // What the watchdog process knows. Set once, after the fork.
 static pid_t owner;
 static pid_t owner_group;
 static pid_t command;
+static bool is_proc_ours;
 
 static long now(void) {
     struct timespec time;
@@ -79,21 +81,30 @@ void cprocess_watchdog_acknowledge_stop(struct cprocess_watchdog *shared, int st
     atomic_compare_exchange_strong(&shared->status, &status, cprocess_running);
 }
 
-bool cprocess_watchdog_acknowledge_expiry(struct cprocess_watchdog *shared) {
-    return !atomic_exchange(&shared->is_expiry_acknowledged, true);
+bool cprocess_watchdog_has_group(struct cprocess_watchdog *shared) {
+    if (shared->has_group && kill(-shared->command, 0) < 0 && errno == ESRCH) shared->has_group = false;
+    return shared->has_group;
+}
+
+void cprocess_watchdog_dismiss(struct cprocess_watchdog *shared) {
+    shared->is_dismissed = true;
 }
 
 // MARK: - Killing
 
+// Reads the beginning of a file. The text is empty if that fails.
+static void read_text(const char *path, char *text, size_t size) {
+    int file = open(path, O_RDONLY);
+    ssize_t length = file < 0 ? 0 : read(file, text, size - 1);
+    if (file >= 0) close(file);
+    text[length > 0 ? length : 0] = '\0';
+}
+
 // Returns the parent of a process, or 0 if /proc does not show it.
 static pid_t parent_of(pid_t process) {
-    char text[128];
-    snprintf(text, sizeof text, "/proc/%d/stat", process);
-    int file = open(text, O_RDONLY);
-    if (file < 0) return 0;
-    ssize_t length = read(file, text, sizeof text - 1);
-    close(file);
-    text[length > 0 ? length : 0] = '\0';
+    char path[32], text[128];
+    snprintf(path, sizeof path, "/proc/%d/stat", process);
+    read_text(path, text, sizeof text);
     // The line begins with "PID (NAME) STATE PARENT", and the name may contain parentheses.
     const char *name_end = strrchr(text, ')');
     pid_t parent = 0;
@@ -102,33 +113,39 @@ static pid_t parent_of(pid_t process) {
 }
 
 static bool is_descendant(pid_t process) {
-    while (process > 0) {
+    while (is_proc_ours && process > 0) {
         process = parent_of(process);
         if (process == getpid()) return true;
     }
     return false;
 }
 
-// Whether the command's process group has members. Once it is empty, an unrelated process may get its ID.
-static bool has_command_group(void) {
-    static bool is_gone;
-    is_gone = is_gone || (kill(-command, 0) < 0 && errno == ESRCH);
-    return !is_gone;
+static void kill_if_descendant(pid_t process) {
+    int handle = cprocess_open(process);
+    if (is_descendant(process)) cprocess_signal(handle, process, SIGKILL);
+    if (handle >= 0) close(handle);
 }
 
-// Kills each descendant with its process group, which catches a child that was forked during the scan. Zombies count,
-// because they still show their group. The caller scans again after each exit of a child.
-static void kill_descendants(void) {
-    if (has_command_group()) kill(-command, SIGKILL);
+// The caller repeats this after each exit of a child, until none is left.
+static void kill_descendants(struct cprocess_watchdog *shared) {
+    if (cprocess_watchdog_has_group(shared)) kill(-command, SIGKILL);
+    if (!is_proc_ours) return;
+    // A script that keeps starting itself anew is faster than a scan of /proc, but not faster than this list.
+    char children[4096];
+    read_text("/proc/thread-self/children", children, sizeof children);
+    for (char *id = strtok(children, " "); id != NULL; id = strtok(NULL, " ")) kill_if_descendant(atoi(id));
     DIR *processes = opendir("/proc");
     if (processes == NULL) return;
-    for (struct dirent *entry; (entry = readdir(processes)) != NULL;) {
-        pid_t process = atoi(entry->d_name);
-        if (!is_descendant(process)) continue;
-        pid_t group = getpgid(process);
-        kill(group > 1 && group != owner_group && group != getpgrp() ? -group : process, SIGKILL);
-    }
+    for (struct dirent *entry; (entry = readdir(processes)) != NULL;) kill_if_descendant(atoi(entry->d_name));
     closedir(processes);
+}
+
+// Gives the terminal back to the caller of an owner that has died while the command had it.
+static void return_terminal(void) {
+    int terminal = open("/dev/tty", O_RDWR);
+    if (terminal < 0) return;
+    if (tcgetpgrp(terminal) == command) tcsetpgrp(terminal, owner_group);
+    close(terminal);
 }
 
 // MARK: - Watching
@@ -164,7 +181,7 @@ static void reap(struct cprocess_watchdog *shared) {
         latest = WIFCONTINUED(status) ? cprocess_running : status;
     }
     // If prctl is forbidden, members of the command's group can be alive without being descendants.
-    shared->is_finished = !has_command_group() && child < 0;
+    shared->is_finished = !cprocess_watchdog_has_group(shared) && child < 0;
     if (has_changed) {
         // The owner must get the signals that the command has sent before it learns of the command's exit.
         sigset_t others;
@@ -201,24 +218,45 @@ static void set_alarm(long deadline) {
     struct itimerspec time = {.it_value = cprocess_timespec(deadline)};
     if (has_timer) timer_settime(timer, TIMER_ABSTIME, &time, NULL);
 }
+
+static int tether_ends[2] = {-1, -1};
+
+// Makes the kernel kill the command's group if this process dies. Closing one end of a pipe with O_ASYNC signals the
+// owner of the other end. Both ends are set up, because the kernel may close them in either order.
+static void tether(void) {
+    if (pipe(tether_ends) != 0) return;
+    for (int end = 0; end < 2; end++) {
+        fcntl(tether_ends[end], F_SETSIG, SIGKILL);
+        fcntl(tether_ends[end], F_SETFL, O_ASYNC);
+    }
+    // Set the owner last, because gVisor sends the signal as soon as O_ASYNC is set on an end that is ready.
+    for (int end = 0; end < 2; end++) fcntl(tether_ends[end], F_SETOWN, -command);
+}
+
+static void untether(void) {
+    for (int end = 0; end < 2; end++) fcntl(tether_ends[end], F_SETFL, 0);
+}
 #else
 static void rename_process(void) {}
 static void request_wakeups(void) {}
 static void set_alarm(long deadline) { (void)deadline; }
+static void tether(void) {}
+static void untether(void) {}
 #endif
 
-__attribute__((noreturn)) static void watch(struct cprocess_watchdog *shared) {
+// Returns when no descendant is left, or the owner has dismissed this process.
+static void watch(struct cprocess_watchdog *shared) {
     sigset_t all;
     sigfillset(&all);
-    while (true) {
-        // A stopped owner may signal the killed processes when it continues. As zombies, they keep their IDs until then.
-        if (!shared->has_expired || shared->is_expiry_acknowledged || getppid() != owner) reap(shared);
-        if (shared->is_finished) _exit(0);
+    while (!shared->is_dismissed) {
+        reap(shared);
+        if (shared->is_finished) return;
         long deadline = shared->deadline;
         long wait = deadline - now();
         if (wait <= 0 && !atomic_exchange(&shared->has_expired, true)) signal_owner(SIGCHLD);
         if (shared->has_expired || getppid() != owner) {
-            kill_descendants();
+            if (getppid() != owner && shared->has_group) return_terminal();
+            kill_descendants(shared);
             wait = longest_wait;
         } else {
             set_alarm(deadline);
@@ -227,24 +265,27 @@ __attribute__((noreturn)) static void watch(struct cprocess_watchdog *shared) {
     }
 }
 
-int cprocess_watchdog_fork(struct cprocess_watchdog *shared, pid_t parent, int report) {
+int cprocess_watchdog_fork(struct cprocess_watchdog *shared, enum cprocess_family family, pid_t parent, int report) {
     owner = parent;
     owner_group = getpgrp();
-    // Leave the owner's process group, so that `kill -9 %1` and `timeout -s KILL` do not hit both processes.
-    if (setpgid(0, 0) < 0) return errno;
+    is_proc_ours = cprocess_is_proc_ours();
+    shared->has_group = family != cprocess_same_group;
     (void)cprocess_adopt_orphans();
     rename_process();
     command = fork();
     if (command < 0) return errno;
-    if (command == 0) {
-        shared->command = getpid();
-        return 0;
-    }
-    // The command does this too. Its group must exist before has_command_group is called, whichever process runs first.
-    (void)setpgid(command, command);
+    shared->command = command == 0 ? getpid() : command;
+    if (command == 0) return 0;
+    // Leave the owner's process group, so that `kill -9 %1` and `timeout -s KILL` do not hit both processes.
+    (void)setpgid(0, 0);
+    // The command does this too. Its group must exist before anybody looks at it, whichever process runs first.
+    if (family == cprocess_own_group) (void)setpgid(command, command);
     request_wakeups();
     close(report);
     // A copy of a socket would keep the owner's connection open after the owner has closed it.
     for (int descriptor = 0; descriptor < descriptor_limit; descriptor++) close(descriptor);
+    if (shared->has_group) tether();
     watch(shared);
+    untether();
+    _exit(0);
 }

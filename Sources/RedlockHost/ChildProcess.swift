@@ -13,6 +13,16 @@ package final class ChildProcess: Sendable {
         case ownSession
         /// The child starts a new process group in the current Unix session. The group can be signalled as a whole.
         case ownGroup
+        /// The child stays in this process's group, and so shares the terminal with the rest of a pipeline.
+        case sameGroup
+
+        fileprivate var value: cprocess_family {
+            switch self {
+            case .ownSession: cprocess_own_session
+            case .ownGroup: cprocess_own_group
+            case .sameGroup: cprocess_same_group
+            }
+        }
     }
 
     /// One of the child's standard streams.
@@ -87,7 +97,7 @@ package final class ChildProcess: Sendable {
         let status = unsafe (conditions.withheld + [-1]).withUnsafeBufferPointer { withheld in
             var how = unsafe cprocess_start(
                 arguments: words.pointers, environment: variables.pointers, descriptors: streams,
-                withheld: withheld.baseAddress, own_session: conditions.family == .ownSession ? 1 : 0,
+                withheld: withheld.baseAddress, family: conditions.family.value,
                 mask: conditions.signals.blocked, ignored: conditions.signals.ignored,
                 defaults: conditions.signals.defaults, death_signal: conditions.deathSignal ?? 0,
                 watchdog: watchdog)
@@ -151,8 +161,15 @@ extension ChildProcess {
         throw errno == EPERM ? .notPermitted : .gone
     }
 
-    /// Whether any process is left in the child's process group, including zombies.
-    package var hasGroup: Bool { kill(-id, 0) == 0 || errno == EPERM }
+    /// Signals a process that is no child of this one, so that its ID may be reused at any moment.
+    ///
+    /// - Parameter isSame: Confirms that the ID still means the intended process. It is asked once a handle is open.
+    package static func signal(_ number: Int32, to id: pid_t, if isSame: () -> Bool) throws(SignalFailure) {
+        let handle = cprocess_open(id)
+        defer { if handle >= 0 { close(handle) } }
+        let error = isSame() ? cprocess_signal(handle, id, number) : ESRCH
+        if error != 0 { throw error == EPERM ? .notPermitted : .gone }
+    }
 }
 
 // MARK: - Waiting

@@ -1,4 +1,4 @@
-internal import CRedlockProcess
+package import CRedlockProcess
 internal import RedlockPlatform
 
 /// A second process that runs a command for its owner, and kills the command's work if the owner cannot.
@@ -6,7 +6,7 @@ internal import RedlockPlatform
 /// An owner that gets SIGKILL or SIGSTOP can neither renew a lock nor stop the work under it. So the watchdog stands
 /// between the owner and the command. **It kills all descendants when the owner dies, or when a deadline passes that the
 /// owner moves with each renewal.** As their subreaper, the watchdog finds them in any process group or session. If the
-/// watchdog dies, the owner adopts the descendants, and must kill them.
+/// watchdog dies, the kernel kills the command's process group. The owner adopts the rest, and must kill it.
 ///
 /// For example, a lease is renewed at 10 s and valid until 39.7 s, and the owner is stopped at 12 s. The work is killed
 /// at 39.7 s, and the next holder begins at 40 s.
@@ -19,8 +19,8 @@ package final class Watchdog: @unchecked Sendable {
 
     /// The watchdog's own process, a child of this process.
     package let process: ChildProcess
-    /// The command's process. Only the watchdog can reap it, so get its status from ``pollCommand()``.
-    package let command: ChildProcess
+    /// The command's process ID. Only the watchdog can reap it, so get its status from ``pollCommand()``.
+    package let command: pid_t
     private let shared: OpaquePointer
 
     /// Starts the watchdog and the command.
@@ -34,9 +34,9 @@ package final class Watchdog: @unchecked Sendable {
         do throws(ChildProcess.SpawnError) {
             process = ChildProcess(
                 id: try unsafe ChildProcess.start(arguments, conditions: conditions, watchdog: shared))
-            command = ChildProcess(id: unsafe cprocess_watchdog_report(shared).command)
+            command = unsafe cprocess_watchdog_report(shared).command
             // The watchdog was killed before it could start the command.
-            guard command.id > 0 else { throw ChildProcess.SpawnError(program: arguments[0], number: ECHILD) }
+            guard command > 0 else { throw ChildProcess.SpawnError(program: arguments[0], number: ECHILD) }
         } catch {
             unsafe cprocess_watchdog_destroy(shared)
             throw error
@@ -48,12 +48,23 @@ package final class Watchdog: @unchecked Sendable {
 
     private var report: cprocess_watchdog_report { unsafe cprocess_watchdog_report(shared) }
 
-    /// Returns true once if the deadline has passed while descendants were alive. The watchdog reports no exit after the
-    /// deadline until this call.
-    package func pollExpiry() -> Bool {
-        guard report.has_expired, unsafe cprocess_watchdog_acknowledge_expiry(shared) else { return false }
-        process.signal(SIGCHLD)
-        return true
+    /// Whether the deadline has passed while descendants were alive.
+    package var hasExpired: Bool { report.has_expired }
+
+    /// Whether the command has a process group of its own that has never been seen empty.
+    package var hasGroup: Bool { unsafe cprocess_watchdog_has_group(shared) }
+
+    /// Signals the command's own process group.
+    package func signalGroup(_ number: Int32) throws(ChildProcess.SignalFailure) {
+        guard hasGroup else { throw .gone }
+        try ChildProcess(id: command).signalGroup(number)
+    }
+
+    /// Ends the watchdog and reaps it. The descendants that are left keep running.
+    package func dismiss() {
+        unsafe cprocess_watchdog_dismiss(shared)
+        process.signal(SIGCONT)
+        process.wait()
     }
 
     /// Whether all descendants have exited. The watchdog then exits too.

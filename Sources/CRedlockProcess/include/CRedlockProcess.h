@@ -53,15 +53,21 @@ void cprocess_watchdog_set_deadline(struct cprocess_watchdog *shared, long nanos
 struct cprocess_watchdog_report cprocess_watchdog_report(const struct cprocess_watchdog *shared);
 // Resets the reported status to cprocess_running, unless it has changed from `status` meanwhile.
 void cprocess_watchdog_acknowledge_stop(struct cprocess_watchdog *shared, int status);
-// Lets the watchdog reap the processes that it has killed at the deadline. Returns true the first time.
-bool cprocess_watchdog_acknowledge_expiry(struct cprocess_watchdog *shared);
+// Whether the command has a process group of its own, with members. Once that is false, it stays false, because an
+// unrelated process may get the group's number.
+bool cprocess_watchdog_has_group(struct cprocess_watchdog *shared);
+// Makes the watchdog exit at its next signal, and leave the descendants running.
+void cprocess_watchdog_dismiss(struct cprocess_watchdog *shared);
+
+// Where a child is put: in a new Unix session, in a new process group of this session, or in this process's group.
+enum cprocess_family { cprocess_own_session, cprocess_own_group, cprocess_same_group };
 
 struct cprocess_start {
     char *const *arguments;    // NULL-terminated; the first is the program, looked up in PATH as in a shell
     char *const *environment;  // NULL-terminated
     int descriptors[3];        // for standard input, output and error
     const int *withheld;       // descriptors that the child does not inherit, whether open or not; ends with -1
-    int own_session;           // 1: start a new Unix session; 0: start a new process group in the current session
+    enum cprocess_family family;
     sigset_t mask;             // signals that are initially blocked in the child
     sigset_t ignored;          // signals that are initially ignored in the child
     sigset_t defaults;         // signals that are reset to the default action in the child
@@ -78,13 +84,19 @@ int cprocess_start(const struct cprocess_start *how, pid_t *id);
 // systems other than Linux, and in a sandbox that forbids the call.
 bool cprocess_adopt_orphans(void);
 
-// A tether makes the kernel kill a process group when this process exits for any reason, unless cprocess_untether was
-// called first. A tether needs two free descriptors, and has no effect without them. Linux only.
-struct cprocess_tether {
-    int ends[2];
-};
-struct cprocess_tether cprocess_tether(pid_t group);
-void cprocess_untether(struct cprocess_tether tether);
+// Whether /proc shows the process IDs of this process's namespace.
+bool cprocess_is_proc_ours(void);
+
+// Returns a pidfd, which keeps meaning this process when its ID is reused. Check the process's identity between this
+// call and cprocess_signal, and close the pidfd. Returns -1 where there is none: before Linux 5.3, in gVisor and on
+// other systems. The signal then goes to the ID, just after that check.
+int cprocess_open(pid_t id);
+// Returns 0 or an errno value.
+int cprocess_signal(int handle, pid_t id, int number);
+
+// Whether the kernel confirms that the descriptor of process `id` is another open file than that of this process.
+// Containers often forbid the question. Linux only.
+bool cprocess_is_other_file(pid_t id, int theirs, int ours);
 
 // Gets the signals that this thread blocks and the signals that this process ignores. `defaults` receives all signals
 // that are not ignored.

@@ -210,7 +210,7 @@ extension EventLog {
     }
 
     /// Prints why `redlock` is still waiting for its child process or other descendants, and lists them.
-    func waiting(_ delay: Supervisor.Delay, members: [Descendants.Member], signalsAll: Bool) {
+    func waiting(_ delay: Supervisor.Delay, members: [ProcessEntry], signalsAll: Bool) {
         let names = members.filter { !$0.hasEnded }.map { "\($0)" + ($0.isStopped ? " stopped" : "") }
         let list = names.isEmpty ? "" : ": \(names.joined(separator: ", ").excerpt(120))"
         let descendants =

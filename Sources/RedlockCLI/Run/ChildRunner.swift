@@ -1,4 +1,3 @@
-import CRedlockProcess
 import Redlock
 import RedlockHost
 import RedlockPlatform
@@ -30,7 +29,7 @@ final class ChildRunner {
         var exit: CheckedContinuation<Void, Never>?
         var couldStopAll = true
 
-        var command: ChildProcess { descendants.command }
+        var command: pid_t { descendants.watchdog.command }
     }
 
     /// The result of running the command.
@@ -65,27 +64,23 @@ final class ChildRunner {
             throw RedlockError(.expired, "the lease ended before the command could start", resource: lease.resource)
         }
         let command = try start(under: lease, environment: environment)
-        // The tether kills the command's process group if this program and the watchdog are killed together.
-        let tether = cprocess_tether(command.id)
         let watch = MainThread.start { await self.watch(lease) }
         defer {
             watch.cancel()
-            cprocess_untether(tether)
             run?.descendants.dismissWatchdog()
             run = nil
         }
-        log.commandStarted(command.id)
+        log.commandStarted(command)
         await withCheckedContinuation { run?.exit = $0 }
         let verdict = await drain()
         return End(verdict: verdict, lossHint: lossHint(for: verdict, lease: lease))
     }
 
-    private func start(under lease: Lease, environment: [[UInt8]]) throws -> ChildProcess {
+    private func start(under lease: Lease, environment: [[UInt8]]) throws -> pid_t {
         var conditions = ChildProcess.Conditions()
         conditions.input = .inherited
         conditions.output = .inherited
         conditions.errors = .inherited
-        conditions.family = .ownGroup
         conditions.environment = environment
         // Do not pass on the inherited variables that describe the lock of an outer `redlock run`.
         conditions.withoutVariables = [
@@ -93,16 +88,16 @@ final class ChildRunner {
         ]
         conditions.signals = RedlockCommand.start.inherited
         conditions.deathSignal = SIGKILL
-        let overrun = options.mayOutlastLock ? options.rules.grace : .zero
-        let descendants = try Descendants { pipe in
+        let descendants = try Descendants(sharingGroup: terminal.isSharedWithPipeline) { pipe, family in
+            conditions.family = family
             conditions.withheld = options.descriptors.others.filter { $0 != pipe }
-            return try Watchdog(running: options.command, conditions: conditions, until: lease.validUntil + overrun)
+            return try Watchdog(running: options.command, conditions: conditions, until: lease.validUntil)
         }
-        lease.trackValidity { [watchdog = descendants.watchdog] in watchdog.setDeadline($0 + overrun) }
+        lease.trackValidity { [watchdog = descendants.watchdog] in watchdog.setDeadline($0) }
         let jobControl = JobControl(descendants, terminal: terminal) { self.stopIfLost(lease) }
         run = Run(descendants: descendants, jobControl: jobControl, lease: lease)
         handle(.started)
-        return descendants.command
+        return descendants.watchdog.command
     }
 
     private func watch(_ lease: Lease) async {
@@ -118,7 +113,7 @@ final class ChildRunner {
         // the meantime.
         reap()
         check()
-        handle(.lockLost(expiry: options.mayOutlastLock ? nil : lease.validUntil))
+        handle(.lockLost(expiry: lease.validUntil))
         return true
     }
 
@@ -154,10 +149,17 @@ extension ChildRunner {
             guard let run else { return _ = ProcessStart.stop(withGroup: false) }
             if run.exit != nil { run.jobControl.askCommandToSuspend() } else { run.jobControl.suspendWithOrphans() }
         default:
+            // In a shared group, the command has had the terminal's signal too, and its exit may be the reaction. A
+            // hangup may reach only the leader of the session.
+            let isShared = run?.descendants.sharesGroup == true && signal.isFromTerminal && signal.number != SIGHUP
             // The effect of Ctrl-C or Ctrl-\ depends on whether the child process has exited, so check that first. Its
             // SIGCHLD may still be pending, because the kernel delivers SIGINT and SIGQUIT before SIGCHLD.
-            if signal.isKey { reap() }
-            handle(.received(.init(number: signal.number, isFromTerminal: terminal.hasSent(signal))))
+            if signal.isKey, !isShared { reap() }
+            let event = Supervisor.Event.received(
+                .init(number: signal.number, isFromTerminal: terminal.hasSent(signal)))
+            for action in supervisor.handle(event, at: .now) {
+                if !isShared || action != .forward(signal.number, to: .group) { perform(action) }
+            }
         }
     }
 
@@ -168,7 +170,7 @@ extension ChildRunner {
             log.warning("the watchdog process has died; killing the command and its descendants", event: "watchdogDied")
             handle(.watchdogDied)
         }
-        if run.descendants.watchdog.pollExpiry() { handle(.lockLost(expiry: .now)) }
+        if run.descendants.watchdog.hasExpired { handle(.lockLost(expiry: .now)) }
         guard run.exit != nil else { return }
         switch run.descendants.pollCommand() {
         case nil: break
@@ -182,8 +184,8 @@ extension ChildRunner {
     }
 
     private func commandExited(_ exit: Exit, in run: Run) {
-        handle(.exited(exit, leaving: run.descendants.remains, hadTerminal: terminal.belongs(to: run.command.id)))
-        terminal.takeBack(from: run.command.id)
+        handle(.exited(exit, leaving: run.descendants.remains, hadTerminal: terminal.belongs(to: run.command)))
+        terminal.takeBack(from: run.command, restoringModes: exit.shellCode > ExitCode.signal(0))
         log.commandEnded(exitCode: exit.shellCode)
         self.run?.exit.take()?.resume()
     }
@@ -210,9 +212,8 @@ extension ChildRunner {
         case .endWait: endWait()
         case .forward(let number, let recipients): forward(number, to: recipients)
         case .terminateOrphans: run?.descendants.terminateOrphans()
-        // Send SIGCONT too, because a suspended process cannot handle SIGTERM until it is continued.
-        case .terminateAll: for number in [SIGTERM, SIGCONT] { stopAll(by: number) }
-        case .killAll: stopAll(by: SIGKILL)
+        case .terminateAll: stopAll { try $0.terminateAll() }
+        case .killAll: stopAll { try $0.signal(SIGKILL, to: .all) }
         case .keep(let key): key.keep()
         case .report(let delay):
             log.waiting(delay, members: run?.descendants.members() ?? [], signalsAll: options.rules.signalsAll)
@@ -229,22 +230,22 @@ extension ChildRunner {
         do throws(ChildProcess.SignalFailure) {
             try run.descendants.signal(number, to: recipients)
             // Send SIGCONT too, because a suspended command cannot handle the signal until it is continued.
-            if Supervisor.terminationSignals.contains(number) { try run.command.signalGroup(SIGCONT) }
+            if Supervisor.terminationSignals.contains(number) { try run.descendants.signal(SIGCONT, to: .group) }
         } catch .notPermitted where number != SIGWINCH {
             log.warning(
-                "signal \(number) was not forwarded: the command (process \(run.command.id)) runs as another user, "
+                "signal \(number) was not forwarded: the command (process \(run.command)) runs as another user, "
                     + "and redlock has no permission to signal it",
                 event: "signalNotForwarded")
         } catch {}
     }
 
-    private func stopAll(by number: Int32) {
+    private func stopAll(by stop: (Descendants) throws -> Void) {
         guard let run else { return }
-        do { try run.descendants.signal(number, to: .all) } catch {
+        do { try stop(run.descendants) } catch {
             guard run.couldStopAll, let loss = run.lease.loss else { return }
             self.run?.couldStopAll = false
             log.warning(
-                "\(loss); the command (process \(run.command.id)) or a descendant is still running WITHOUT the lock: "
+                "\(loss); the command (process \(run.command)) or a descendant is still running WITHOUT the lock: "
                     + "it runs as another user, and redlock has no permission to signal it",
                 event: "commandCannotBeEnded")
         }

@@ -5,11 +5,17 @@ import RedlockPlatform
 /// The child process starts in the background, in its own process group. This program's group stays in the foreground,
 /// so that Ctrl-C also reaches the calling script, or a pager in the same pipeline. If the child tries to use the
 /// terminal, the kernel suspends the child with SIGTTIN or SIGTTOU. Only then does the child move to the foreground.
-struct ControllingTerminal: Sendable {
+///
+/// Only one group can be in the foreground, and the programs of a pipeline use the terminal in turn. So in a pipeline,
+/// the child stays in this program's group.
+@MainThread
+final class ControllingTerminal {
     /// The descriptor of /dev/tty; nil if there is no terminal, as in a service or a cron job.
     private let descriptor: Int32?
     /// The processes that may forward SIGHUP when the terminal hangs up: the parent and the session leader.
     private let shells = [getppid(), getsid(0)]
+    /// The terminal's modes before the child first had it.
+    private var modes: termios?
 
     init() {
         let opened = unsafe open("/dev/tty", O_RDWR | O_CLOEXEC)
@@ -17,6 +23,15 @@ struct ControllingTerminal: Sendable {
     }
 
     var exists: Bool { descriptor != nil }
+
+    /// Whether this program is part of a pipeline in the foreground. ksh connects its pipelines by sockets.
+    var isSharedWithPipeline: Bool {
+        isInForeground
+            && (STDIN_FILENO...STDERR_FILENO).contains { descriptor in
+                var file = stat()
+                return unsafe fstat(descriptor, &file) == 0 && [S_IFIFO, S_IFSOCK].contains(file.st_mode & S_IFMT)
+            }
+    }
 
     private var hasHungUp: Bool { descriptor.map { tcgetpgrp($0) < 0 } ?? false }
 
@@ -39,14 +54,18 @@ struct ControllingTerminal: Sendable {
     /// Makes `group` the foreground process group. Does nothing unless this program is in the foreground.
     func give(to group: pid_t) {
         guard isInForeground, let descriptor else { return }
+        var current = termios()
+        if modes == nil, unsafe tcgetattr(descriptor, &current) == 0 { modes = current }
         tcsetpgrp(descriptor, group)
-        // Continue the group, because the kernel may have suspended it for using the terminal from the background.
-        kill(-group, SIGCONT)
     }
 
     /// Moves this program's group back to the foreground, if `group` is the foreground group.
-    func takeBack(from group: pid_t) {
+    ///
+    /// - Parameter restoringModes: Whether to undo the child's changes, such as a hidden echo. Shells do that for a job
+    ///   that a signal has killed, but they see only this program's status.
+    func takeBack(from group: pid_t, restoringModes: Bool = false) {
         guard let descriptor, belongs(to: group) else { return }
         tcsetpgrp(descriptor, getpgrp())
+        if restoringModes, var modes { unsafe tcsetattr(descriptor, TCSANOW, &modes) }
     }
 }

@@ -1,54 +1,21 @@
 import CRedlockProcess
 import RedlockHost
 import RedlockPlatform
-import RedlockText
 
-/// The child process of `redlock run` and all its descendants.
+/// The command of `redlock run` and all its descendants.
 ///
-/// Signalling the child's process group is not enough, because programs such as `timeout` and `setsid` leave the group.
-/// So the command runs below a `Watchdog`, which adopts orphaned descendants. This program can therefore find all
-/// descendants in /proc. It is a subreaper too, in case the watchdog dies.
-///
-/// There are two limits. Without /proc, only the process group is known. In a sandbox that forbids subreapers, orphans
-/// outside the group cannot be tracked.
+/// Signalling the command's process group is not enough, because programs such as `timeout` and `setsid` leave the
+/// group. So the command runs below a `Watchdog`, which adopts orphans. The rule: *work is what descends from the
+/// watchdog, and each process is signalled through a handle that cannot mean another one.* This program is a subreaper
+/// too, and takes the watchdog's place if that dies.
 final class Descendants {
-    struct Member: CustomStringConvertible {
-        fileprivate let id: pid_t
-        fileprivate var parent: pid_t
-        fileprivate let group: pid_t
-        fileprivate let session: pid_t
-        fileprivate let name: Substring
-        /// Whether the process is a zombie.
-        let hasEnded: Bool
-        let isStopped: Bool
+    /// Whether all descendants can be found. Without /proc, or where subreapers are forbidden, only the command's
+    /// process group can be signalled for certain.
+    static let areVisible: Bool = cprocess_adopt_orphans() && ProcessEntry.isAvailable
 
-        var description: String { "\(id) (\(String(name).printable))" }
-
-        fileprivate init?(_ process: some StringProtocol) {
-            guard let stat = Files.text(of: "/proc/\(process)/stat"), let start = stat.firstIndex(of: "("),
-                let end = stat.lastIndex(of: ")")
-            else { return nil }
-            // The indices are 1: state, 2: parent, 3: process group, 4: session, 18: number of threads. Add 2 to get
-            // the field numbers of proc_pid_stat(5).
-            let fields = stat[end...].split(separator: " ")
-            guard fields.count > 18, let id = pid_t(stat.prefix { $0 != " " }), let parent = pid_t(fields[2]),
-                let group = pid_t(fields[3]), let session = pid_t(fields[4])
-            else { return nil }
-            self.id = id
-            self.parent = parent
-            self.group = group
-            self.session = session
-            name = stat[start..<end].dropFirst()
-            hasEnded = fields[1] == "Z" && fields[18] == "1"
-            isStopped = fields[1] == "T"
-        }
-    }
-
-    /// The children that this process already had: from a shell that ran `exec redlock`, or daemons of an earlier
-    /// attempt.
-    private let inheritedChildren = Set(Descendants.all().filter { $0.parent == getpid() }.map(\.id))
-
-    private let adoptsOrphans = cprocess_adopt_orphans()
+    /// The children that this process already had, as from a shell that ran `exec redlock`.
+    private let inheritedChildren: Set<pid_t> =
+        ChildProcess.hasAny ? Set(ProcessEntry.all().filter { $0.parent == getpid() }.map(\.id)) : []
     /// A pipe that all descendants inherit. Daemons close the pipe, while background work keeps it open. If the pipe
     /// could not be created, no descendant is treated as a daemon.
     private let pipe = InheritedPipe()
@@ -58,11 +25,18 @@ final class Descendants {
     private var isWatchdogGone = false
 
     let watchdog: Watchdog
-    var command: ChildProcess { watchdog.command }
+    /// The command's process group: its own, or that of this program.
+    let group: pid_t
 
-    /// Starts the child process. `start` gets the pipe's descriptor, which the child must inherit.
-    init(starting start: (Int32?) throws -> Watchdog) throws {
-        watchdog = try start(pipe?.writeEnd)
+    var sharesGroup: Bool { group != watchdog.command }
+
+    /// Starts the command. `start` gets the pipe's descriptor, which the command must inherit, and its process group.
+    ///
+    /// - Parameter sharingGroup: Whether the command should stay in this program's process group, if it can be tracked.
+    init(sharingGroup: Bool, starting start: (Int32?, ChildProcess.Family) throws -> Watchdog) throws {
+        let sharesGroup = Self.areVisible && sharingGroup
+        watchdog = try start(pipe?.writeEnd, sharesGroup ? .sameGroup : .ownGroup)
+        group = sharesGroup ? getpgrp() : watchdog.command
         pipe?.closeWriteEnd()
     }
 
@@ -87,42 +61,41 @@ final class Descendants {
 
     /// Ends the watchdog. The descendants that are left keep running.
     func dismissWatchdog() {
-        guard !exchange(&isWatchdogGone, with: true) else { return }
-        watchdog.process.signal(SIGKILL)
-        watchdog.process.wait()
+        if !exchange(&isWatchdogGone, with: true) { watchdog.dismiss() }
     }
+}
 
-    /// Returns all processes in /proc. As a shortcut, returns an empty list if this program has no children.
-    private static func all() -> [Member] {
-        guard ChildProcess.hasAny else { return [] }
-        return (Files.names(in: "/proc") ?? []).filter { Int($0) != nil }.compactMap { Member($0) }
-    }
+// MARK: - Finding them
 
-    /// Returns all processes except watchdogs, including those of nested runs. The children of a watchdog count as
-    /// children of its owner.
-    private func allButWatchdogs() -> [Member] {
-        var all = Self.all()
-        let start = all.partition { $0.id == watchdog.process.id && !isWatchdogGone || $0.name == Watchdog.name }
-        let owners = Dictionary(all[start...].map { ($0.id, $0.parent) }) { first, _ in first }
-        return all[..<start].map { member in
-            var member = member
-            member.parent = owners[member.parent] ?? member.parent
-            return member
-        }
-    }
+extension Descendants {
+    /// The process from which all work descends; nil if none is left.
+    private var root: pid_t? { watchdog.isFinished ? nil : isWatchdogGone ? getpid() : watchdog.process.id }
 
-    /// Returns the child process and its descendants, as found in /proc.
+    /// Returns the command and its descendants, parents first. The watchdog of a nested run is left out, and its
+    /// children count as children of its owner.
     ///
     /// - Parameter isSkipped: Returns true for a process whose descendants should be omitted.
-    func members(skippingBelow isSkipped: (Member) -> Bool = { _ in false }) -> [Member] {
-        let children = Dictionary(grouping: allButWatchdogs(), by: \.parent)
-        var found = children[getpid(), default: []].filter { !inheritedChildren.contains($0.id) }
+    func members(skippingBelow isSkipped: (ProcessEntry) -> Bool = { _ in false }) -> [ProcessEntry] {
+        guard let root else { return [] }
+        let all = Dictionary(grouping: ProcessEntry.all(), by: \.parent)
+        func children(of parent: pid_t) -> [ProcessEntry] {
+            all[parent, default: []].flatMap { $0.name == Watchdog.name ? children(of: $0.id) : [$0] }.map { child in
+                var child = child
+                child.parent = parent
+                return child
+            }
+        }
+        var found = children(of: root).filter(isWork)
         var index = 0
         while index < found.count {
-            if !isSkipped(found[index]) { found += children[found[index].id] ?? [] }
+            if !isSkipped(found[index]) { found += children(of: found[index].id) }
             index += 1
         }
         return found
+    }
+
+    private func isWork(_ childOfRoot: ProcessEntry) -> Bool {
+        !isWatchdogGone || !inheritedChildren.contains(childOfRoot.id)
     }
 
     /// The kind of descendants that are still running: working processes, only daemons, or none.
@@ -131,76 +104,96 @@ final class Descendants {
     /// descendant is always a direct child of the watchdog, and stays in /proc until the watchdog reaps it.
     var remains: Supervisor.Remains {
         // A descendant that cannot be found in /proc is still detected if it keeps the inherited pipe open.
-        guard !command.hasGroup, pipe?.isAtEnd != false else { return .work }
+        guard !watchdog.hasGroup, pipe?.isAtEnd != false else { return .work }
         guard !watchdog.isFinished else { return .nothing }
-        return isWatchdogGone ? scanForRemains() : watchdog.withoutReaping(scanForRemains) ?? .work
+        guard !isWatchdogGone else { return members().isEmpty ? .nothing : .work }
+        return watchdog.withoutReaping(hasOnlyDaemons) == true ? .daemons : .work
     }
 
     /// Descendants are daemons if they have closed the inherited pipe, left this Unix session and redirected their
-    /// output, as gpg-agent and ssh's control master do.
-    private func scanForRemains() -> Supervisor.Remains {
+    /// output, as gpg-agent and ssh's control master do. One that cannot be seen is work.
+    private func hasOnlyDaemons() -> Bool {
         let found = members()
-        guard !found.isEmpty else { return .nothing }
-        let session = Member("self")?.session
-        guard pipe != nil, found.allSatisfy({ $0.session != session }) else { return .work }
-        let output = OutputStreams()
-        guard !found.contains(where: { output.areHeld(by: $0.id) }) else { return .work }
+        let session = getsid(0)
+        guard pipe != nil, !found.isEmpty, found.allSatisfy({ $0.session != session }),
+            !found.contains(where: { !$0.hasEnded && OutputStreams.mayBeHeld(by: $0.id) })
+        else { return false }
         // A worker that has just forked and exited seems to have no output. A second scan finds its child.
-        return members().count == found.count ? .daemons : .work
+        return members().count == found.count
     }
+}
 
-    /// The descendants whose parents have exited, as pid arguments for kill(2). Falls back to the child's process group
-    /// if orphans cannot be identified.
-    private var orphans: [pid_t] {
-        guard adoptsOrphans, Member("self") != nil else { return [-command.id] }
-        return members { _ in true }.filter { !$0.hasEnded }.map(\.id)
-    }
+// MARK: - Signalling them
 
+extension Descendants {
     /// Sends a signal to the given processes.
     ///
     /// - Throws: `notPermitted` if a recipient runs as another user and this program lacks permission to signal it.
     func signal(_ number: Int32, to recipients: Supervisor.Recipients) throws(ChildProcess.SignalFailure) {
-        switch recipients {
-        case .command where watchdog.hasCommandExited: break
-        case .command: if kill(command.id, number) != 0, errno == EPERM { throw .notPermitted }
-        case .group: try command.signalGroup(number)
-        case .orphans: for orphan in orphans { signal(number, toOrphan: orphan) }
-        case .all: try signalAll(number)
-        }
+        do throws(ChildProcess.SignalFailure) {
+            switch recipients {
+            case .command:
+                try ChildProcess.signal(number, to: watchdog.command) { !watchdog.hasCommandExited && !isWatchdogGone }
+            case .group where sharesGroup: try signal(number, toEach: members().filter { $0.group == group })
+            case .group: try watchdog.signalGroup(number)
+            case .orphans: signalOrphans(number)
+            case .all: try signalAll(number)
+            }
+        } catch .gone {}
     }
 
     /// Sends SIGTERM to each orphan (a descendant whose parent has exited) that has not received it yet. If an orphan
     /// exits without stopping its own children, they become orphans, and the next call signals them.
-    func terminateOrphans() {
-        for orphan in orphans where !terminated.contains(orphan) { signal(SIGTERM, toOrphan: orphan) }
+    func terminateOrphans() { signalOrphans(SIGTERM, except: terminated) }
+
+    /// Sends SIGTERM to the command's group, and to each other descendant that has not received it yet.
+    func terminateAll() throws(ChildProcess.SignalFailure) {
+        try signalAll(SIGTERM, except: terminated)
+        // A suspended process cannot handle SIGTERM until it is continued.
+        try signalAll(SIGCONT)
     }
 
-    private func signal(_ number: Int32, toOrphan orphan: pid_t) {
-        kill(orphan, number)
-        guard number == SIGTERM else { return }
-        // Send SIGCONT too, because a suspended process cannot handle SIGTERM until it is continued.
-        kill(orphan, SIGCONT)
-        terminated.insert(orphan)
+    private func signalOrphans(_ number: Int32, except done: Set<pid_t> = []) {
+        let numbers = number == SIGTERM ? [SIGTERM, SIGCONT] : [number]
+        if Self.areVisible {
+            let orphans = members { _ in true }.filter { !done.contains($0.id) }
+            for number in numbers { try? signal(number, toEach: orphans) }
+        } else if !done.contains(-group) {
+            for number in numbers { try? watchdog.signalGroup(number) }
+            if number == SIGTERM { terminated.insert(-group) }
+        }
     }
 
-    /// Signals the child's process group and all descendants outside that group.
-    private func signalAll(_ number: Int32) throws(ChildProcess.SignalFailure) {
+    /// Signals the command's own process group and all descendants outside that group.
+    private func signalAll(_ number: Int32, except done: Set<pid_t> = []) throws(ChildProcess.SignalFailure) {
+        // A script that keeps starting itself anew is faster than a scan of /proc, but not faster than this list.
+        if number == SIGKILL, let root {
+            for child in ProcessEntry.children(of: root) where isWork(child) { child.signal(SIGKILL) }
+        }
         // Skip the processes that a nested `redlock` will signal, so that none is signalled twice. A nested `redlock`
         // forwards SIGTERM to its direct children, and suspends or continues all of its descendants.
-        let name = Member("self")?.name
+        let name = ProcessEntry(getpid())?.name
         var recipients = members { $0.name == name && ![SIGTERM, SIGKILL].contains(number) }
         if number == SIGTERM {
             terminated.formUnion(recipients.map(\.id))
             let nested = recipients.filter { $0.name == name }.map(\.id)
-            recipients.removeAll { nested.contains($0.parent) }
+            recipients.removeAll { nested.contains($0.parent) || done.contains($0.id) }
         }
-        let others = recipients.filter { $0.group != command.id && !$0.hasEnded }
-        let spared = others.filter { kill($0.id, number) != 0 && errno == EPERM }
-        if number == SIGKILL {
-            // Killing a whole group catches a child that was forked after the scan. A zombie still shows its group.
-            for group in Set(recipients.map(\.group)).subtracting([0, 1, getpgrp()]) { kill(-group, SIGKILL) }
+        var isRefused = false
+        do {
+            try watchdog.signalGroup(number)
+            recipients.removeAll { $0.group == group && number != SIGKILL }
+        } catch {
+            isRefused = error == .notPermitted
         }
-        do { try command.signalGroup(number) } catch .gone {}
-        if !spared.isEmpty, number == SIGKILL { throw .notPermitted }
+        try signal(number, toEach: recipients)
+        if isRefused { throw .notPermitted }
+    }
+
+    /// - Throws: `notPermitted` if the command cannot be signalled, or any of the processes cannot be killed.
+    private func signal(_ number: Int32, toEach processes: [ProcessEntry]) throws(ChildProcess.SignalFailure) {
+        if number == SIGTERM { terminated.formUnion(processes.map(\.id)) }
+        let spared = processes.filter { !$0.signal(number) }
+        if spared.contains(where: { number == SIGKILL || $0.id == watchdog.command }) { throw .notPermitted }
     }
 }

@@ -28,7 +28,7 @@ final class JobControl {
     /// Forwards SIGTSTP to the running command, which decides whether to suspend itself.
     func askCommandToSuspend() {
         isSuspendWanted = true
-        try? descendants.command.signalGroup(SIGTSTP)
+        try? descendants.signal(SIGTSTP, to: .group)
     }
 
     /// Handles SIGTSTP after the command has exited.
@@ -44,9 +44,13 @@ final class JobControl {
     /// - If the command needs the terminal and this program is in the foreground, gives the terminal to the command.
     /// - Otherwise, if the cause is shell job control (such as Ctrl-Z), suspends this program too.
     func commandWasSuspended(by signal: Int32) {
-        let group = descendants.command.id
+        let group = descendants.group
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
-        if wantsTerminal, terminal.isInForeground { return terminal.give(to: group) }
+        if wantsTerminal, terminal.isInForeground {
+            terminal.give(to: group)
+            try? descendants.signal(SIGCONT, to: .group)
+            return
+        }
         let hasTerminal = terminal.belongs(to: group)
         // Suspend this program only if shell job control suspended the command. While the command has the terminal, any
         // stop signal counts, because some programs turn Ctrl-Z into SIGSTOP.
@@ -60,7 +64,7 @@ final class JobControl {
         let asksOuter = wantsTerminal && HeldLocks.inherited.depth > 0
         let hasStopped = ProcessStart.stop(withGroup: hasTerminal || asksOuter, by: asksOuter ? signal : SIGTSTP)
         _ = stopIfLockIsLost()
-        if hasTerminal { terminal.give(to: group) }
+        if hasTerminal, descendants.watchdog.hasGroup { terminal.give(to: group) }
         // If this program failed to suspend itself, no shell will give it the terminal. A command that needs the
         // terminal would then stop again at once, so leave it suspended.
         if hasStopped || !wantsTerminal { try? descendants.signal(SIGCONT, to: .all) }

@@ -1,48 +1,49 @@
+import CRedlockProcess
 import RedlockPlatform
 
 /// The standard output and error that the command inherits. A process that still writes to either is no daemon.
 ///
 /// Many workers close all other descriptors and start their own session, as Python's `subprocess` can. Unlike a daemon,
-/// they keep their output.
-struct OutputStreams {
+/// they keep their output. A daemon may have opened the same log, or /dev/null, by itself, so open files are compared,
+/// and not only their paths.
+enum OutputStreams {
     /// An open file, as /proc shows it.
-    private struct Stream: Hashable {
+    private struct Stream: Equatable {
         let path: String
-        let flags: Substring
+        let flags: Int32
+
+        /// Returns nil if the descriptor is closed or hidden.
+        init?(_ descriptor: Int32, of process: pid_t) {
+            let lines = Files.text(of: "/proc/\(process)/fdinfo/\(descriptor)")?.split(separator: "\n")
+            guard let path = Files.destination(ofLink: "/proc/\(process)/fd/\(descriptor)"),
+                let line = lines?.first(where: { $0.hasPrefix("flags:") }),
+                let flags = Int32(line.filter(\.isNumber), radix: 8)
+            else { return nil }
+            self.path = path
+            // Close-on-exec belongs to the descriptor, and not to the open file.
+            self.flags = flags & ~O_CLOEXEC
+        }
     }
 
     private static let descriptors = [STDOUT_FILENO, STDERR_FILENO]
 
-    private let streams: Set<Stream>
-
-    /// Marks the streams by setting `O_NONBLOCK` on those that are files or /dev/null, where the flag has no effect.
+    /// Whether the process may have one of the streams as its own output or error.
     ///
-    /// A daemon may have opened the same log, or /dev/null, by itself. The flag appears only in the processes that share
-    /// this program's open file. It stays set, because another `redlock` may be relying on it.
-    init() {
-        for descriptor in Self.descriptors {
-            var file = stat()
-            guard unsafe fstat(descriptor, &file) == 0,
-                file.st_mode & S_IFMT == S_IFREG || Self.path(of: descriptor, in: "self") == "/dev/null"
-            else { continue }
-            _ = fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK)
+    /// That is assumed of another user's process, whose descriptors are hidden. A process of this user that hides them
+    /// guards secrets, as gpg-agent does, and is no worker.
+    static func mayBeHeld(by process: pid_t) -> Bool {
+        guard Files.destination(ofLink: "/proc/\(process)/exe") != nil else {
+            return users(of: process) != users(of: getpid())
         }
-        streams = Self.streams(of: "self")
+        return descriptors.contains { theirs in
+            guard let stream = Stream(theirs, of: process) else { return false }
+            return descriptors.contains { ours in
+                Stream(ours, of: getpid()) == stream && !cprocess_is_other_file(process, theirs, ours)
+            }
+        }
     }
 
-    /// Whether the process has one of the streams as its own output or error. False if /proc does not show that.
-    func areHeld(by process: pid_t) -> Bool { !Self.streams(of: "\(process)").isDisjoint(with: streams) }
-
-    private static func streams(of process: String) -> Set<Stream> {
-        Set(
-            descriptors.compactMap { descriptor in
-                let lines = Files.text(of: "/proc/\(process)/fdinfo/\(descriptor)")?.split(separator: "\n")
-                guard let flags = lines?.first(where: { $0.hasPrefix("flags:") }) else { return nil }
-                return Stream(path: path(of: descriptor, in: process), flags: flags)
-            })
-    }
-
-    private static func path(of descriptor: Int32, in process: String) -> String {
-        Files.destination(ofLink: "/proc/\(process)/fd/\(descriptor)") ?? ""
+    private static func users(of process: pid_t) -> Substring? {
+        Files.text(of: "/proc/\(process)/status")?.split(separator: "\n").first { $0.hasPrefix("Uid:") }
     }
 }

@@ -25,8 +25,6 @@ struct RunOptions: Sendable {
     private let sharing: LockKind<Lease>?
     let command: [[UInt8]]
     let rules: Supervisor.Rules
-    /// Whether `--grace` is so long that the command may still be running after the lock has expired.
-    let mayOutlastLock: Bool
     let descriptors = InheritedDescriptors()
 
     var kind: LockKind<Lease> {
@@ -67,7 +65,7 @@ struct RunOptions: Sendable {
             Option(
                 "grace", value: .text("TIME"),
                 help:
-                    "longest time from SIGTERM to SIGKILL after the lock is lost (3s; a tenth of --ttl, --max-hold or what --quarantine covers, whichever is shortest)"
+                    "time from SIGTERM to SIGKILL, which comes before the lock expires; up to half of the lease (a tenth: 3s)"
             ),
             Option("signal-all", help: "forward SIGTERM and SIGINT to all descendants"),
             Option("release-at-exit", help: "release when COMMAND exits, even if descendants remain"),
@@ -103,11 +101,13 @@ struct RunOptions: Sendable {
         conflictExitCode = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
         configuration.maximumHold = try arguments.time("max-hold", Self.holdLimits)
-        // A lock that cannot be renewed is reported as lost `margin` before it expires. Use that as the default delay
-        // between SIGTERM and SIGKILL. Only a longer delay may last beyond the expiry.
         validity = min(ttl, Duration(configuration.settings.reliance))
-        let margin = min(validity, configuration.maximumHold ?? ttl) / 10
-        let grace = try arguments.time("grace") ?? margin
+        // A lock that cannot be renewed is reported as lost `lossMargin` before it expires, so the grace fits into
+        // that.
+        let lease = min(validity, configuration.maximumHold ?? ttl)
+        let grace = try arguments.time("grace") ?? lease / 10
+        try Self.check(grace: grace, in: configuration)
+        if grace > lease / 10 { configuration.lossMargin = grace }
         configuration.fencing = arguments.has("fencing")
         format = arguments.has("json") ? .json : arguments.has("verbose") ? .text : .quiet
         let (resource, command) = try Self.resourceAndCommand(arguments.operands)
@@ -129,8 +129,24 @@ struct RunOptions: Sendable {
         rules = Supervisor.Rules(
             grace: grace, isLeader: isForever, releasesAtExit: arguments.has("release-at-exit"),
             signalsAll: arguments.has("signal-all"), trustsExitCode: !isRecorded || arguments.has("trust-exit-code"))
-        mayOutlastLock = grace > margin
         nodes = try NodeOptions.list(arguments)
+    }
+
+    /// Throws if the grace takes more than half of the lease, which needs the other half for its renewals.
+    private static func check(grace: Duration, in configuration: Redlock.Configuration) throws(UsageError) {
+        let needed = Nanoseconds(grace * 2)
+        let quarantine = QuarantineLength.covering(needed).full
+        let changes = [
+            Nanoseconds(configuration.ttl) < needed ? "--ttl \(needed.secondsRoundedUp)s" : nil,
+            configuration.maximumHold ?? grace * 2 < grace * 2 ? "--max-hold \(needed.secondsRoundedUp)s" : nil,
+            configuration.settings.reliance < needed
+                ? "--quarantine \(quarantine.secondsRoundedUp)s in all clients" : nil,
+        ].compactMap(\.self)
+        guard changes.isEmpty else {
+            throw UsageError(
+                "--grace may take only half of the lease, because the command must stop before the lock expires. "
+                    + "Shorten it, or use \(changes.joined(separator: " and "))")
+        }
     }
 
     /// Parses `--shared` and `--permits`. Returns nil for an exclusive lock.

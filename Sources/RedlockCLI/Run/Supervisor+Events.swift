@@ -4,8 +4,9 @@ import RedlockPlatform
 
 extension Supervisor {
     struct Rules: Sendable {
-        /// The delay between SIGTERM and SIGKILL. It applies when the lock is lost, or when a `--forever` child process
-        /// exits by itself. A forwarded SIGTERM does not start this timer.
+        /// The delay between SIGTERM and SIGKILL. It applies when the lock is lost, to the daemons of a run that has
+        /// not succeeded, and when a `--forever` child process exits by itself. A forwarded SIGTERM does not start this
+        /// timer.
         var grace: Duration
         /// `--forever`: the child process is a leader, a service that runs for as long as it holds the lock. When a
         /// leader exits, its descendants are terminated, so that leftover workers cannot keep the lock held.
@@ -43,8 +44,8 @@ extension Supervisor {
         /// Reports which processes are still running. Sent in response to each ``Action/check(at:)``, and periodically
         /// after the child process has exited.
         case checked(Remains)
-        /// The lock is lost. The grace period ends at `expiry` at the latest, unless that is nil.
-        case lockLost(expiry: ContinuousClock.Instant?)
+        /// The lock is lost. The grace period ends at `expiry` at the latest.
+        case lockLost(expiry: ContinuousClock.Instant)
         /// The watchdog has died, so nothing would stop the work if this program died too.
         case watchdogDied
     }

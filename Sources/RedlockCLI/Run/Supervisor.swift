@@ -8,9 +8,9 @@ import RedlockPlatform
 ///
 /// 1. A signal cancels the wait for the lock. Once the command runs, signals normally go only to the command, so that
 ///    it can stop its workers in its own order. After the command has exited, signals go to its orphans.
-/// 2. The lock is held until the descendants have exited too, except for daemons. After a stop request, each orphan
-///    gets one SIGTERM and unlimited time to exit. If the lock is lost, all descendants get SIGTERM, and SIGKILL after
-///    the grace period. With `--forever`, descendants are stopped in the same way when the command exits by itself.
+/// 2. The lock is held until the descendants have exited too. After a stop request, each orphan gets one SIGTERM and
+///    unlimited time to exit. If the lock is lost, all descendants get SIGTERM, and SIGKILL after the grace period.
+///    Daemons outlive only a success, and are otherwise stopped in the same way, as is all that `--forever` leaves.
 /// 3. The run ends with one ``Verdict``, which is a success only if all of the work is complete.
 struct Supervisor {
     enum Phase {
@@ -165,8 +165,9 @@ extension Supervisor {
         switch phase {
         case .waiting, .done, .draining(_, .nothing, _): return false
         case .running: return true
-        case .draining(_, let remains, _):
-            return rules.isLeader || isLockLost || stopRequest != nil || remains == .work && !rules.releasesAtExit
+        case .draining(let exit, let remains, _):
+            if rules.isLeader || isLockLost || stopRequest != nil { return true }
+            return !rules.releasesAtExit && (remains == .work || verdict(for: exit) != .succeeded)
         }
     }
 
@@ -188,12 +189,15 @@ extension Supervisor {
         guard wereSignalled || exitTime + Self.settlingTime <= now else { return [] }
         if let stopRequest {
             cutShortExit = .signal(stopRequest)
-            return [.terminateOrphans]
+            if remains == .work { return [.terminateOrphans] }
+        } else if rules.isLeader {
+            // The `--forever` command has exited, and its leftover processes must be terminated. Report that as a
+            // failure, with exit code 143 (128 + SIGTERM). A real death by SIGTERM would look like a clean stop to
+            // systemd.
+            cutShortExit = .code(ExitCode.signal(SIGTERM))
+        } else if remains == .work {
+            return []
         }
-        guard rules.isLeader else { return [] }
-        // The `--forever` command has exited, and its leftover processes must be terminated. Report that as a failure,
-        // with exit code 143 (128 + SIGTERM). A real death by SIGTERM would look like a clean stop to systemd.
-        cutShortExit = .code(ExitCode.signal(SIGTERM))
         return beginGracePeriod(at: now)
     }
 

@@ -91,8 +91,8 @@ struct DescendantTests {
     }
 
     @Test(
-        "A stopped command does not continue after its lock has ended, unless it has a long grace",
-        arguments: ["", "--grace 60s"])
+        "A stopped command does not continue after its lock has ended, whatever the grace",
+        arguments: ["", "--grace 1s"])
     func continued(grace: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         // With job control, the kernel stops redlock, because its shell could continue it.
@@ -101,7 +101,7 @@ struct DescendantTests {
                 + "wait $!; echo stopped; read x; bg >/dev/null; wait $!")
         await shell.skip(to: "stopped")
         try await TestNodes(cluster).waitUntilNoneHas("r")
-        #expect(await shell.expect(exit: 76).contains("runs") == !grace.isEmpty)
+        #expect(await !shell.expect(exit: 76).contains("runs"))
     }
 
     @Test("A command that stops with less than its grace left is killed, and redlock does not stop")
@@ -232,18 +232,6 @@ struct DescendantTests {
     /// Closes all descriptors of a bash script but the standard streams.
     private static let closing = #"for n in {3..255}; do eval "exec $n>&-"; done;"#
 
-    @Test("A daemon outlives the command, whatever its exit code", arguments: [Int32(0), 1])
-    func detached(code: Int32) async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let program = try cluster.start(
-            "exec $RUN r -- bash -c '\(Self.closing) setsid sleep 600 &>/dev/null & echo worker $!; exit \(code)'")
-        let daemon = try await worker(of: program)
-        defer { if !hasEnded(daemon) { kill(daemon, SIGKILL) } }
-        await program.expect(exit: code)
-        #expect(!hasEnded(daemon))
-        #expect(!cluster.hasKey("r"))
-    }
-
     @Test(
         "Background work that keeps the descriptor or the session keeps the lock",
         arguments: ["setsid", "\(closing) set -m;"])
@@ -261,7 +249,7 @@ struct DescendantTests {
         let cluster = try await startCluster(nodes: 1)
         let script = #"trap : TERM; sh -c "redis-cli -u $REDLOCK_NODES DEL a; exec sleep 60"; echo "status $?""#
         try await cluster.expect(
-            "$RUN --ttl 3s --grace 30s a -- $RUN b -- bash -c '\(script)'", exits: 76, saying: "status 143")
+            "$RUN --grace 15s a -- $RUN b -- bash -c '\(script)'", exits: 76, saying: "status 143")
     }
 
     /// An orphan in a session of its own misses the SIGCONT for the command's group.

@@ -58,7 +58,7 @@ struct LostLockTests {
             wait
             """
         let program = try Conversation(
-            CLI.words(["run", "--ttl", "3s", "--grace", "60s", "r", "--", "sh", "-c", script], on: cluster.urls))
+            CLI.words(["run", "--grace", "15s", "r", "--", "sh", "-c", script], on: cluster.urls))
         await program.expect("ready")
         cluster.takeAway("r")
         let outcome = await program.finish()
@@ -87,7 +87,7 @@ struct LostLockTests {
             exec sleep 600
             """
         let program = try Conversation(
-            CLI.words(["run", "-v", "--ttl", "3s", "--grace", "5m", "r", "--", "bash", "-c", script], on: cluster.urls))
+            CLI.words(["run", "-v", "--grace", "15s", "r", "--", "bash", "-c", script], on: cluster.urls))
         while let line = await program.readLine(), line != "ready" {}
         cluster.takeAway("r")
         while let line = await program.readLine(), !line.contains("command ended") {}
@@ -101,7 +101,7 @@ struct LostLockTests {
     func stoppedAtLoss() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect(
-            "$RUN --max-hold 10s --grace 60s r -- sh -c 'trap \"echo tidied; exit\" TERM; kill -STOP $$; sleep 60'",
+            "$RUN --max-hold 10s --grace 5s r -- sh -c 'trap \"echo tidied; exit\" TERM; kill -STOP $$; sleep 60'",
             exits: 76, saying: "tidied")
     }
 
@@ -113,13 +113,36 @@ struct LostLockTests {
         #expect(!lines.contains("outlived"))
     }
 
+    @Test("A long grace begins that much earlier, so that the command has ended when the lock expires")
+    func longGrace() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let work = #"trap "redis-cli -u $REDLOCK_NODES pttl r; sleep 3; echo tidied" TERM; sleep 60; sleep 60"#
+        let lines = try await cluster.expect(
+            "$RUN --max-hold 10s --grace 5s r -- sh -c '\(work)'", exits: 76, saying: "tidied")
+        #expect(lines.compactMap { Int($0) }.map { $0 > 3_000 } == [true], "\(lines)")
+    }
+
+    @Test(
+        "A grace of more than half the lease is refused, with the settings that would allow it",
+        arguments: [
+            ("--grace 30s", "--ttl 60s and --quarantine 66s in all clients"),
+            ("--ttl 2m --grace 20s", "use --quarantine 46s in"),
+            ("--quarantine 12s --grace 10s", "use --quarantine 26s"),
+            ("--ttl 3s --grace 2s", "use --ttl 4s"), ("--max-hold 3s --grace 2s", "use --max-hold 4s"),
+        ])
+    func excessiveGrace(options: String, advice: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$R run \(options) r -- true", exits: 64, saying: advice)
+        try await cluster.expect("$RUN --grace 30s --ttl 60s --quarantine 66s r -- true")
+    }
+
     @Test("After a loss, the command of a nested run gets SIGTERM only from its own redlock")
     func nestedLoss() async throws {
         let cluster = try await startCluster(nodes: 1)
         // `read` returns at each signal, so that two signals do not merge into one.
         let work =
             #"set -o posix; trap "echo signalled" TERM; exec <> <(:); echo ready; read -t 60; read -t 1; read -t 1"#
-        let program = try cluster.start("exec $RUN --ttl 3s --grace 1m r -- $RUN inner -- bash -c '\(work)'")
+        let program = try cluster.start("exec $RUN --grace 15s r -- $RUN inner -- bash -c '\(work)'")
         await program.skip(to: "ready")
         cluster.takeAway("r")
         let lines = await program.expect(exit: 76)
@@ -131,14 +154,14 @@ struct LostLockTests {
     }
 
     @Test(
-        "After a pause beyond the TTL, the work is killed before it resumes, unless --grace is above the default",
+        "After a pause beyond the TTL, the work is killed before it resumes, whatever the grace",
         .timeLimit(.minutes(3)), arguments: Pause.allCases)
     func paused(_ pause: Pause) async throws {
         let cluster = try await startCluster(nodes: 1)
         let work = #"trap "echo terminated; exit" TERM; trap "echo resumed" CONT; echo work $$; read x; read x"#
         let command =
             pause == .controlZWithOrphan ? #"sh -c 'exec 3<&0; sh -c "$0" <&3 &' '\#(work)'"# : "sh -c '\(work)'"
-        let grace = pause == .freezeWithLongGrace ? "--grace 1m" : ""
+        let grace = pause == .freezeWithLongGrace ? "--grace 2s" : ""
         // The first `wait` returns when the job is stopped.
         let status = "wait $!; while kill -0 $! 2>/dev/null; do sleep 0.1; done; wait $!"
         let shell = try cluster.start("set -m; $RUN -v --ttl 4s \(grace) r -- \(command) & echo job $!; \(status)")
@@ -159,7 +182,7 @@ struct LostLockTests {
         kill(job, SIGCONT)
         try await eventually("the work ends") { hasEnded(worker) }
         let lines = await shell.expect(exit: 76)
-        #expect(lines.contains { ["terminated", "resumed"].contains($0) } == (pause == .freezeWithLongGrace))
+        #expect(!lines.contains { ["terminated", "resumed"].contains($0) })
     }
 
     @Test("the exit code is 76 if the release finds the lock gone")

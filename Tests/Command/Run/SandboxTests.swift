@@ -19,7 +19,7 @@ struct SandboxTests {
         let script = """
             export REDLOCK_NODES=redis://127.0.0.1:7000
             redis-server --bind 127.0.0.1 --port 7000 --save '' >/dev/null &
-            for _ in $(seq 300); do \(Programs.redlock) init >/dev/null 2>&1 && break; sleep 0.2; done
+            for _ in $(seq 300); do \(Programs.redlock) init --never-used >/dev/null 2>&1 && break; sleep 0.2; done
             \(CLI.line(["run"])) job -- sh -c 'sleep 1; echo worked'; echo "exit $?"
             kill $!
             """

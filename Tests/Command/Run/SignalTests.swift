@@ -49,7 +49,7 @@ struct SignalTests {
         let nodes = cluster.urls.flatMap { ["--node", $0] }
         let script = "trap 'echo told' TERM; \(Self.background) wait; sleep 600"
         let program = try Conversation(
-            CLI.words(["run", "--ttl", "2s", "--grace", "2s"]) + nodes + ["r", "--", "sh", "-c", script])
+            CLI.words(["run", "--ttl", "4s", "--grace", "2s"]) + nodes + ["r", "--", "sh", "-c", script])
         let background = try #require(await program.readLine().flatMap { Int32($0) })
         for node in cluster.nodes[..<2] { node.kill() }
         let outcome = await program.finish()

@@ -17,7 +17,7 @@ extension Supervisor.Rules {
 }
 
 extension Supervisor.Event {
-    fileprivate static var loss: Self { .lockLost(expiry: nil) }
+    fileprivate static var loss: Self { .lockLost(expiry: start + grace * 10) }
     fileprivate static var expiry: Self { .lockLost(expiry: start) }
 
     fileprivate static func signal(_ number: Int32) -> Self { .received(.init(number: number)) }
@@ -139,12 +139,16 @@ struct SupervisorTests {
     func keys(row: Row) throws { try row.check() }
 
     @Test(
-        "Descendants are terminated after a request to stop or the end of a leader, but not after a failure",
+        "Descendants are terminated after a request to stop or the end of a leader, and daemons also after a failure",
         arguments: [
             Row(.plain, .exit(1), .checked(.work), does: []),
             Row(.plain, .exit(0), .checked(.daemons), does: []),
-            Row(.plain, .exit(1), .checked(.daemons), does: []),
-            Row(.plain, .started, .signal(SIGINT), .exit(0), .checked(.daemons), does: [.terminateOrphans]),
+            Row(.plain, .exit(1), .checked(.daemons), does: gracePeriod),
+            Row(
+                .plain, .exit(1), .checked(.daemons), .checked(.daemons), after: grace,
+                does: [.killAll, .report(.gracePeriod)]),
+            Row(.recorded, .started, .signal(SIGHUP), .exit(0), .checked(.daemons), does: gracePeriod),
+            Row(.plain, .started, .signal(SIGINT), .exit(0), .checked(.daemons), does: gracePeriod),
             Row(.plain, .started, .signal(SIGHUP), .death(SIGHUP), .checked(.work), does: [.terminateOrphans]),
             Row(.plain, .started, .signal(SIGHUP), .exit(0), .checked(.work), does: []),
             Row(.plain, .exit(0), .signal(SIGINT), .checked(.work), does: [.terminateOrphans]),
@@ -208,11 +212,11 @@ struct SupervisorTests {
         #expect(supervisor.verdict == (rules.isLeader ? nil : .lost))
     }
 
-    @Test("The lock covers background work, but not daemons, and nothing with --release-at-exit")
+    @Test("The lock covers background work, daemons only after a failure, and nothing with --release-at-exit")
     func release() {
         #expect(Supervisor(.plain, after: [.exit(0), .checked(.work)]).verdict == nil)
         #expect(Supervisor(.plain, after: [.exit(0), .checked(.daemons)]).verdict == .succeeded)
-        #expect(Supervisor(.plain, after: [.exit(1), .checked(.daemons)]).verdict == .failed(exitCode: 1))
+        #expect(Supervisor(.plain, after: [.exit(1), .checked(.daemons)]).verdict == nil)
         #expect(Supervisor(.releaseAtExit, after: [.exit(0), .checked(.work)]).verdict == .succeeded)
     }
 

@@ -87,7 +87,7 @@ struct TerminalTests {
             ? "trap 'echo ready' TERM; redis-cli -u \(cluster.urls[0]) set r x; while :; do sleep 0.1; done"
             : "owner=${REDLOCK_HELD%% *}; kill -STOP $owner; echo $owner $PPID ready"
         let command = CLI.words(
-            ["run", "--ttl", isLost ? "3s" : "60s", "--grace", "60s", "r", "--", "sh", "-c", work], on: cluster.urls)
+            ["run", "--grace", "15s", "r", "--", "sh", "-c", work], on: cluster.urls)
         let terminal = try Terminal(running: "\(command.map(quoted).joined(separator: " ")); echo went on")
         let ids = await terminal.read { $0.contains("ready") }.split(separator: " ").compactMap { pid_t($0) }
         try #require(isLost || ids.count == 2)

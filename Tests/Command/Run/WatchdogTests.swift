@@ -55,16 +55,16 @@ struct WatchdogTests {
         try await eventually("redlock is stopped") { isStopped(job.owner) }
         if withWatchdog { kill(job.watchdog, SIGSTOP) }
         try await eventually("the work ends") { hasEnded(job.worker) }
-        #expect(kill(job.worker, 0) == 0, "its ID is not reused while redlock may signal it")
         kill(job.owner, SIGCONT)
         await job.program.expect(exit: 76, ["the command was terminated"])
     }
 
-    @Test("A chain of short processes outside the command's group ends too", arguments: [true, false])
-    func chain(killsOwner: Bool) async throws {
+    @Test("A chain of short processes outside the command's group ends too", arguments: [true, false], ["", "setsid"])
+    func chain(killsOwner: Bool, wrapper: String) async throws {
         let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
         try folder.write(
-            #"[ $1 != 20 ] || echo ready $2; [ $1 = 9999 ] && echo survived || sh chain $(($1 + 1)) $2 &"#, to: "chain")
+            #"[ $1 != 20 ] || echo ready $2; [ $1 = 9999 ] && echo survived || \#(wrapper) sh chain $(($1 + 1)) $2 &"#,
+            to: "chain")
         let program = try cluster.start(
             "cd \(folder.path); exec $RUN r -- sh -c 'timeout 100 sh chain 0 $PPID; sleep 100'")
         let watchdog = try #require(pid_t(await program.skip(to: "ready").split(separator: " ")[1]))
@@ -108,14 +108,17 @@ struct WatchdogTests {
         await program.expect(exit: 137)
     }
 
-    @Test("If both are killed at once, the command's process group ends")
-    func bothKilled() async throws {
+    @Test(
+        "If the watchdog is killed while redlock is stopped or killed too, the command's process group ends",
+        arguments: [SIGSTOP, SIGKILL])
+    func bothKilled(owner signal: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = try await Job(on: cluster, wrapper: "")
-        for signal in [SIGSTOP, SIGKILL] {
-            for process in [job.owner, job.watchdog] { kill(process, signal) }
-        }
+        for process in [job.owner, job.watchdog] { kill(process, SIGSTOP) }
+        kill(job.owner, signal)
+        kill(job.watchdog, SIGKILL)
         try await eventually("the work ends") { hasEnded(job.worker) }
+        kill(job.owner, SIGCONT)
         _ = await job.program.finish()
     }
 
@@ -135,31 +138,6 @@ struct WatchdogTests {
         kill(watchdog, SIGTERM)
         program.write("go")
         await program.expect(exit: 3)
-    }
-
-    @Test(
-        "A detached worker that keeps the command's output or error keeps the lock",
-        arguments: [("", ""), (">/dev/null", ""), ("2>/dev/null", ""), ("", "&>/dev/null"), ("", "&>>log")])
-    func keepsOutput(worker redirection: String, outer: String) async throws {
-        let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
-        try folder.write(
-            """
-            for n in {3..255}; do eval "exec $n>&-"; done
-            setsid sh -c 'touch begun; sleep 0.5; touch done' \(redirection) &
-            until [ -e begun ]; do :; done
-            exit 1
-            """, to: "job")
-        try await cluster.expect("cd \(folder.path); $RUN r -- bash job \(outer); test -e done")
-        withExtendedLifetime(folder) {}
-    }
-
-    @Test("A daemon that has opened the command's output by itself is left alone", arguments: ["/dev/null", "log"])
-    func daemon(file: String) async throws {
-        let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
-        try folder.write(
-            #"for n in {3..255}; do eval "exec $n>&-"; done; setsid sleep 600 &>>\#(file) & echo $! >pid"#, to: "job")
-        try await cluster.expect("cd \(folder.path); $RUN r -- bash job &>>\(file) && kill $(cat pid)")
-        withExtendedLifetime(folder) {}
     }
 
     private func isStopped(_ process: pid_t) -> Bool {

@@ -1,0 +1,117 @@
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+@Suite("Which processes redlock run leaves alone", .throttled(.servers))
+struct DaemonTests {
+    /// Closes all descriptors of a bash script but the standard streams.
+    private static let closing = #"for n in {3..255}; do eval "exec $n>&-"; done;"#
+    private static let canUnshare = getuid() == 0
+
+    private let folder: TemporaryFolder
+
+    init() throws { folder = try TemporaryFolder() }
+
+    /// Runs a script in the folder, where `job` is a bash script that has closed its other descriptors.
+    @discardableResult
+    private func expect(_ script: String, job: String = "") async throws -> [String] {
+        let cluster = try await startCluster(nodes: 1)
+        try folder.write("\(Self.closing)\n\(job)", to: "job")
+        defer { withExtendedLifetime(folder) {} }
+        return try await cluster.expect("cd \(folder.path); \(script)")
+    }
+
+    @Test(
+        "A daemon outlives a success, and a failure only with --release-at-exit",
+        arguments: [("", 0, true), ("", 1, false), ("--release-at-exit", 1, true)])
+    func exitCode(option: String, code: Int, survives: Bool) async throws {
+        try await expect(
+            "$RUN \(option) r -- bash job; test $? = \(code) && \(survives ? "" : "!") kill $(cat pid)",
+            job: "setsid sh -c 'echo $$ >pid; exec sleep 600' &>/dev/null & until [ -s pid ]; do :; done; exit \(code)")
+    }
+
+    @Test(
+        "After a failure or a stop, a daemon gets one SIGTERM, and SIGKILL after the grace",
+        arguments: ["exit 1", "kill $PPID; exec sleep 600"])
+    func stubborn(end: String) async throws {
+        let daemon = #"trap "echo signalled >>log" TERM; echo $$ >pid; while :; do sleep 0.1; done"#
+        let lines = try await expect(
+            "{ $RUN --grace 2s r -- bash job; } 2>/dev/null; cat log; ! kill $(cat pid) 2>/dev/null",
+            job: "setsid sh -c '\(daemon)' &>/dev/null & until [ -s pid ]; do :; done; \(end)")
+        #expect(lines == ["signalled"])
+    }
+
+    @Test("A retry begins only when the daemon of the failed attempt has ended")
+    func retry() async throws {
+        try await expect(
+            "$RUN --once v1 --attempts 2 --retry-delay 1ms r -- bash job </dev/null 2>&1",
+            job: "[ ! -e pid ] || { ! kill $(cat pid); exit; }; setsid sleep 600 &>log & echo $! >pid; exit 1")
+    }
+
+    @Test(
+        "A detached worker that keeps the command's output or error keeps the lock",
+        arguments: [("", ""), (">/dev/null", ""), ("2>/dev/null", ""), ("", "&>/dev/null"), ("", "&>>log")], [0, 1])
+    func keepsOutput(redirections: (worker: String, outer: String), code: Int) async throws {
+        try await expect(
+            "$RUN r -- bash job \(redirections.outer); test -e done",
+            job: """
+                setsid sh -c 'touch begun; sleep 1; touch done' \(redirections.worker) &
+                until [ -e begun ]; do :; done
+                exit \(code)
+                """)
+    }
+
+    @Test("So does one that has set close-on-exec on its output, as Node.js does")
+    func closeOnExec() async throws {
+        let worker = #"fcntl($_, 2, 1) for STDOUT, STDERR; open F, ">begun"; sleep 1; open F, ">done""#
+        try await expect(
+            "$RUN r -- bash job; test -e done", job: "setsid perl -e '\(worker)' & until [ -e begun ]; do :; done")
+    }
+
+    @Test(
+        "A process of another user whose descriptors are hidden is work",
+        .enabled(if: getuid() == 0, "it needs root"))
+    func hidden() async throws {
+        let worker = "setpriv --reuid 65534 sh -c 'echo begun; sleep 1; echo done' >log 2>&1"
+        try await expect(
+            "setpriv --bounding-set -sys_ptrace $RUN r -- bash job; grep done log",
+            job: "setsid \(worker) & until [ -s log ]; do :; done")
+    }
+
+    @Test("A daemon that has opened the command's output by itself is left alone", arguments: ["/dev/null", "log"])
+    func sameFile(file: String) async throws {
+        try await expect(
+            "$RUN r -- bash job &>>\(file) && kill $(cat pid)", job: "setsid sleep 600 &>\(file) & echo $! >pid")
+    }
+
+    @Test(
+        "A stranger that gets the command's process ID is neither awaited nor signalled",
+        .enabled(if: canUnshare, "it needs root"),
+        arguments: ["kill $(cat worker)", "redis-cli -u $REDLOCK_NODES del r"])
+    func reusedID(end: String) async throws {
+        try folder.write(
+            """
+            $RUN r -- sh -c 'setsid sh -c "echo \\$\\$ >worker; exec sleep 600" & echo $$ >command' & job=$!
+            until [ -s worker ] && [ -s command ] && ! kill -0 -- -$(cat command) 2>/dev/null; do sleep 0.1; done
+            sleep 1.5
+            until [ "$stranger" = $(<command) ]; do
+                echo $(($(<command) - 1)) >/proc/sys/kernel/ns_last_pid; setsid sleep 600 & stranger=$!
+            done
+            \(end); wait $job; kill $stranger; wait $stranger; test $? = 143
+            """, to: "scene")
+        try await expect("unshare --pid --fork --mount-proc bash scene")
+    }
+
+    @Test("The /proc of another namespace is not read", .enabled(if: canUnshare, "it needs root"))
+    func foreignProc() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start("exec unshare --pid --fork --kill-child $RUN r -- sh -c 'sleep 600 &'")
+        #expect(await program.skip(to: "waiting for its descendants").contains("cannot see"))
+        cluster.onAll("DEL", "r")
+        await program.expect(exit: 76)
+    }
+}
