@@ -34,6 +34,7 @@ struct cprocess_watchdog {
     atomic_uint sequence;
     atomic_bool has_expired;
     atomic_bool is_finished;
+    atomic_bool is_expiry_acknowledged;
     atomic_bool has_group;
     atomic_bool is_dismissed;
 };
@@ -79,6 +80,10 @@ struct cprocess_watchdog_report cprocess_watchdog_report(const struct cprocess_w
 
 void cprocess_watchdog_acknowledge_stop(struct cprocess_watchdog *shared, int status) {
     atomic_compare_exchange_strong(&shared->status, &status, cprocess_running);
+}
+
+bool cprocess_watchdog_acknowledge_expiry(struct cprocess_watchdog *shared) {
+    return !atomic_exchange(&shared->is_expiry_acknowledged, true);
 }
 
 bool cprocess_watchdog_has_group(struct cprocess_watchdog *shared) {
@@ -249,7 +254,8 @@ static void watch(struct cprocess_watchdog *shared) {
     sigset_t all;
     sigfillset(&all);
     while (!shared->is_dismissed) {
-        reap(shared);
+        // A stopped owner may be about to signal the command's group. As zombies, its members keep the group's number.
+        if (!shared->has_expired || shared->is_expiry_acknowledged || getppid() != owner) reap(shared);
         if (shared->is_finished) return;
         long deadline = shared->deadline;
         long wait = deadline - now();

@@ -48,8 +48,13 @@ package final class Watchdog: @unchecked Sendable {
 
     private var report: cprocess_watchdog_report { unsafe cprocess_watchdog_report(shared) }
 
-    /// Whether the deadline has passed while descendants were alive.
-    package var hasExpired: Bool { report.has_expired }
+    /// Returns true once if the deadline has passed while descendants were alive. The watchdog reports no exit after
+    /// the deadline until this call.
+    package func pollExpiry() -> Bool {
+        guard report.has_expired, unsafe cprocess_watchdog_acknowledge_expiry(shared) else { return false }
+        process.signal(SIGCHLD)
+        return true
+    }
 
     /// Whether the command has a process group of its own that has never been seen empty.
     package var hasGroup: Bool { unsafe cprocess_watchdog_has_group(shared) }

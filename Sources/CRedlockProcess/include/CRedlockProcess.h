@@ -53,6 +53,8 @@ void cprocess_watchdog_set_deadline(struct cprocess_watchdog *shared, long nanos
 struct cprocess_watchdog_report cprocess_watchdog_report(const struct cprocess_watchdog *shared);
 // Resets the reported status to cprocess_running, unless it has changed from `status` meanwhile.
 void cprocess_watchdog_acknowledge_stop(struct cprocess_watchdog *shared, int status);
+// Lets the watchdog reap the processes that it has killed at the deadline. Returns true the first time.
+bool cprocess_watchdog_acknowledge_expiry(struct cprocess_watchdog *shared);
 // Whether the command has a process group of its own, with members. Once that is false, it stays false, because an
 // unrelated process may get the group's number.
 bool cprocess_watchdog_has_group(struct cprocess_watchdog *shared);

@@ -170,7 +170,7 @@ extension ChildRunner {
             log.warning("the watchdog process has died; killing the command and its descendants", event: "watchdogDied")
             handle(.watchdogDied)
         }
-        if run.descendants.watchdog.hasExpired { handle(.lockLost(expiry: .now)) }
+        if run.descendants.watchdog.pollExpiry() { handle(.lockLost(expiry: .now)) }
         guard run.exit != nil else { return }
         switch run.descendants.pollCommand() {
         case nil: break

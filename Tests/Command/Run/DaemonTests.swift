@@ -48,7 +48,7 @@ struct DaemonTests {
     @Test("A retry begins only when the daemon of the failed attempt has ended")
     func retry() async throws {
         try await expect(
-            "$RUN --once v1 --attempts 2 --retry-delay 1ms r -- bash job </dev/null 2>&1",
+            "$RUN --every 300d --attempts 2 --retry-delay 1ms r -- bash job </dev/null 2>&1",
             job: "[ ! -e pid ] || { ! kill $(cat pid); exit; }; setsid sleep 600 &>log & echo $! >pid; exit 1")
     }
 

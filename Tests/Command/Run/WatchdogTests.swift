@@ -55,6 +55,7 @@ struct WatchdogTests {
         try await eventually("redlock is stopped") { isStopped(job.owner) }
         if withWatchdog { kill(job.watchdog, SIGSTOP) }
         try await eventually("the work ends") { hasEnded(job.worker) }
+        #expect(kill(job.worker, 0) == 0, "its ID is not reused while redlock may signal it")
         kill(job.owner, SIGCONT)
         await job.program.expect(exit: 76, ["the command was terminated"])
     }
