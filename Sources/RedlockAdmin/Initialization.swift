@@ -15,7 +15,8 @@ internal import RedlockSQL
 ///
 /// Only an operator knows that nodes were never used. On that word, they are declared empty, provided that all of them
 /// answer and look new. If one node has been used, the others may be empty because they have lost their locks. Every
-/// node gets a marker before the first is declared, so a second call can tell an unfinished declaration from a loss.
+/// node gets a marker before the first is declared, so a marker that is missing or younger than a declaration shows a
+/// loss.
 package struct Initialization: Sendable {
     /// The time between two looks at nodes in quarantine. Each look needs a new connection.
     private static let interval = Nanoseconds.seconds(3)
@@ -163,7 +164,8 @@ extension Initialization {
         #endif
     }
 
-    /// Returns false if a node is in quarantine and cannot be declared empty, or has not answered.
+    /// Declares the nodes empty if all look new. Returns whether they now have no quarantine, which used nodes may not
+    /// have either.
     private mutating func declareEmpty() -> Bool {
         let nodes = usable.compactMap { node in editors(of: node).map { (index: node, editors: $0) } }
         func showing(_ test: (ServerInfo) -> Bool) -> [Int] {
@@ -174,10 +176,16 @@ extension Initialization {
         }
         let policy = policy
         let declared = showing { $0.ownMarker?.cause == .declaredEmpty }
-        // Read again, because a parallel call may have marked one node and declared another between the two reads.
+        let declarationAge = nodes.flatMap(\.editors).compactMap { $0.serverInfo.age(ofMarker: .declaredEmpty) }.max()
+        // The other markers are read after the declarations, so that they cannot seem younger than they are.
         _ = onAll { try $0.refresh() }
-        let hasLostMarker = !showing { $0.marker == nil }.isEmpty
-        let used = Set(showing { !$0.looksNew(policy) } + (hasLostMarker ? declared : [])).sorted()
+        let precision: Nanoseconds =
+            addresses.allSatisfy(\.store.capabilities.hasWallClock) ? .milliseconds(2) : .seconds(2)
+        let emptiedSince = showing { info in
+            guard let declarationAge else { return false }
+            return info.marker == nil || info.age(ofMarker: .firstUse).map { $0 + precision < declarationAge } == true
+        }
+        let used = Set(showing { !$0.looksNew(policy) } + (emptiedSince.isEmpty ? [] : declared)).sorted()
         guard problems.isEmpty, used.isEmpty else {
             let pending = showing { FirstContact(with: $0, at: Self.now, policy: policy).quarantine != nil }
             if problems.isEmpty, pending.isEmpty { return true }
@@ -187,7 +195,7 @@ extension Initialization {
         }
         let hasWaitingClients = !showing { $0.ownMarker?.cause == .firstUse }.isEmpty
         guard onAll({ _ = try $0.beginQuarantineIfDue(at: Self.now, policy: policy) }),
-            onAll({ if $0.serverInfo.ownMarker?.cause != .declaredEmpty { try $0.declareEmpty(policy: policy) } })
+            onAll({ try $0.declareEmptyIfNew(policy: policy) })
         else { return false }
         notes += nodes.map { "\(addresses[$0.index]): declared empty" }
         // Running clients see the declaration with their next probe.
@@ -229,5 +237,13 @@ extension Initialization {
     private mutating func drop(_ node: Int, because problem: String) {
         usable.remove(node)
         problems.append("\(addresses[node]): \(problem)")
+    }
+}
+
+extension ServerInfo {
+    /// The age of the server's marker, if it has this cause.
+    fileprivate func age(ofMarker cause: DataLossMarker.Cause) -> Nanoseconds? {
+        guard let marker = ownMarker, marker.cause == cause, let clock else { return nil }
+        return clock - marker.noticedAt
     }
 }

@@ -7,6 +7,8 @@ package import RedlockRedis
 /// Redis, SQL and etcd. All calls block.
 package final class MarkerEditor {
     struct Failure: Error, CustomStringConvertible {
+        static let markerChanged = Failure(description: "a client has just changed the data-loss marker")
+
         let description: String
         /// Whether the node has not answered, or has said that it is still starting.
         var isOutage = false
@@ -67,7 +69,15 @@ package final class MarkerEditor {
             if serverInfo.ownMarker?.cause == .declaredEmpty { return }
             guard serverInfo.looksNew(policy) else { break }
         }
-        throw Failure(description: "a client has just changed the data-loss marker")
+        throw Failure.markerChanged
+    }
+
+    /// Declares the node empty as of now, unless that has been done. Throws if it no longer looks new.
+    func declareEmptyIfNew(policy: Policy) throws {
+        try refresh()
+        guard serverInfo.ownMarker?.cause != .declaredEmpty else { return }
+        guard serverInfo.looksNew(policy) else { throw Failure.markerChanged }
+        try declareEmpty(policy: policy)
     }
 
     /// Begins a quarantine if a client would begin one, and returns the quarantine that a new client now faces. Throws

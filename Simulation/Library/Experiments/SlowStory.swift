@@ -76,6 +76,7 @@ package struct SlowStory: Sendable {
 extension RunDescription {
     /// The same run with a textbook client that waits 5 s for each answer.
     var withPatientClient: RunDescription {
-        setting("lock", to: "textbook").setting("quarantine", to: nil).setting("node-timeout", to: "5s")
+        setting("lock", to: "textbook").setting("quarantine", to: nil).setting("durable", to: nil).setting(
+            "node-timeout", to: "5s")
     }
 }

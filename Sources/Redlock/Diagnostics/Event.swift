@@ -63,8 +63,8 @@ extension Redlock {
             /// A node is unreachable, rejects this client, or has not answered within the node timeout. During one
             /// outage, the event repeats only if the kind of problem changes.
             public static let nodeUnavailable = Kind(rawValue: "nodeUnavailable")
-            /// A node may have lost locks, so it grants no new ones for a time. The description says how long that is
-            /// for the client's TTL. See ``Configuration/quarantine``.
+            /// A node may have lost locks, so it grants no new ones for a time. The description says how long that is.
+            /// See ``Configuration/quarantine``.
             public static let nodeQuarantined = Kind(rawValue: "nodeQuarantined")
             /// A node needs an operator: it evicts keys or expires them early, is listed twice, or denies a permission,
             /// or its credentials could not be refreshed. Locking continues, except after an eviction. Run

@@ -75,7 +75,7 @@ extension Redlock.Lease {
     /// renewal updates this time.
     ///
     /// A lease with a long TTL is valid only for the time that ``Redlock/Configuration/quarantine`` covers, by default
-    /// at most 60 s. Even without automatic renewal, the client then confirms the keys every 5 s, which moves this time
+    /// about 30 s. Even without automatic renewal, the client then confirms the keys every 5 s, which moves this time
     /// forward until they expire.
     public var validUntil: ContinuousClock.Instant {
         driver.clock.time(of: state.validUntil)

@@ -11,7 +11,8 @@ extension Redlock {
     ///
     /// Slow nodes, reconnects and quarantines can make the call wait longer than `wait`: up to 11 s longer on Redis
     /// with the default settings. Overloaded nodes can add another 2 s, and competing clients that split the votes
-    /// another 5 s. The call also waits for a whole quarantine that began before the client's first grant.
+    /// another 5 s. Until the client's first grant, one call at a time also waits for a whole quarantine that began
+    /// after the client's start.
     ///
     /// For fencing tokens, readers and semaphores, see ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///

@@ -39,7 +39,7 @@ extension NodeFindings {
                 .note, code: .failoverTime, seen: "the failover time is unknown, because `\(setting)` cannot be read",
                 risk: "With the default TTL and quarantine, a lock survives a failover of about 20 s.",
                 change:
-                    "If a failover takes longer, raise the TTL to 1.5 times the failover time, and the quarantine to 7 s more."
+                    "If a failover takes longer, raise the TTL to 1.5 times the failover time, and the quarantine of all clients to 7 s more."
             )
         }
         // A cluster needs 1.5 times `cluster-node-timeout` to detect a crash. It pings a member after half the timeout,

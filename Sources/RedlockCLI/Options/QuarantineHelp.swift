@@ -26,13 +26,16 @@ enum QuarantineHelp {
         (
             "12s in all clients",
             "with REDLOCK_QUARANTINE or --quarantine: a shorter pause, but work survives an outage of only 3s "
-                + "instead of 20s. 8s or more is safe"
+                + "instead of 20s. 8s or more is safe, if no client is older than 0.3.0"
         ),
     ]
 
     private static let risky = [
         ("init --never-used", "skips the pause. Only for servers on which no client has ever had a lock"),
-        ("12s in one client", "it can overlap a holder that relies on the longer one"),
+        (
+            "different lengths",
+            "a client with the shorter one can overlap a holder with the longer one. So restart no node while you change it"
+        ),
         ("a length below 8s", "a holder that is paused or cut off during the restart goes on beside the next one"),
         ("--quarantine off", "any holder can go on beside the next one. Only for tests"),
     ]

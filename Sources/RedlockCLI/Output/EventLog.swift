@@ -247,7 +247,7 @@ extension EventLog {
         case .heldByAnother: "`--wait TIME` waits longer; `redlock status NAME` shows the details"
         case .unavailable, .accessDenied: "run `redlock doctor` to diagnose the nodes"
         case .expired:
-            "the nodes respond too slowly for this lock; use a longer --ttl or closer nodes, or allow slower attempts with --quarantine 66s"
+            "the nodes respond too slowly for this lock; use a longer --ttl or closer nodes, or allow slower attempts with --quarantine 66s in all clients"
         default: ""
         }
     }

@@ -71,9 +71,6 @@ package struct DataLossMarker: Hashable, Sendable, CustomStringConvertible {
         evictions == 0 || UInt32(truncatingIfNeeded: id) == UInt32(truncatingIfNeeded: evictions)
     }
 
-    /// Whether the marker was written in the last `period`, by the node's `clock`.
-    func isWithin(_ period: Nanoseconds, of clock: Nanoseconds) -> Bool { clock < noticedAt + period }
-
     /// Whether a full quarantine of this `length` was running at `clock`, as far as this marker shows.
     func showsQuarantine(of length: Nanoseconds, at clock: Nanoseconds) -> Bool {
         lastLossAt.map { clock < $0 + length } ?? false

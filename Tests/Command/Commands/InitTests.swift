@@ -37,7 +37,10 @@ struct InitTests {
         let cluster = try await startCluster(nodes: 3, isInitialized: false)
         try await cluster.expect("$R init --never-used")
         for node in cluster.nodes.prefix(2) { node.command("FLUSHALL") }
-        for _ in 1...2 { try await cluster.expect("$R init --never-used", exits: 69, saying: "node has been used") }
+        try await cluster.expect("$R init --never-used", exits: 69, saying: "node has been used")
+        // A new process takes the emptied nodes for new ones.
+        try await cluster.start("exec $R init").skip(to: "waiting")
+        try await cluster.expect("$R init --never-used", exits: 69, saying: "node has been used")
     }
 
     @Test("Nodes that refuse writes are not called ready", arguments: ["maxmemory", "min-replicas-to-write"])

@@ -117,9 +117,11 @@ struct DataLossTracker: Sendable {
     private mutating func recordChange(
         storedAs stored: DataLoss, lastContact: Instant?, mayBeBrief: Bool, at now: Instant
     ) {
+        // The writer may have known less: that the server is not durable, or that it had been used.
+        let understatesLoss = stored.cause == .durableRestart ? !mayBeBrief : lastContact != nil
         if let lastContact, stored.noticedAt < lastContact {
             loss = DataLoss(cause: max(stored.cause, .lostData), noticedAt: now)
-        } else if stored.cause == .durableRestart ? !mayBeBrief : lastContact != nil {
+        } else if understatesLoss {
             loss = DataLoss(cause: max(stored.cause, .lostData), noticedAt: stored.noticedAt)
         } else if stored.cause != .declaredEmpty {
             loss = stored
@@ -185,6 +187,6 @@ extension ServerInfo {
     /// is younger than one quarantine.
     package func looksNew(_ policy: Policy) -> Bool {
         guard let stored = ownMarker, let clock else { return marker == nil && evictions ?? 0 == 0 }
-        return [.firstUse, .declaredEmpty].contains(stored.cause) && stored.isWithin(policy.quarantine.full, of: clock)
+        return [.firstUse, .declaredEmpty].contains(stored.cause) && clock < stored.noticedAt + policy.quarantine.full
     }
 }
