@@ -25,7 +25,10 @@ int cprocess_open(pid_t id) {
 }
 
 int cprocess_signal(int handle, pid_t id, int number) {
-    return (handle < 0 ? kill(id, number) : syscall(SYS_pidfd_send_signal, handle, number, NULL, 0)) == 0 ? 0 : errno;
+    if (handle >= 0 && syscall(SYS_pidfd_send_signal, handle, number, NULL, 0) == 0) return 0;
+    // Any other error may come from a sandbox that forbids the call.
+    if (handle >= 0 && errno == ESRCH) return ESRCH;
+    return kill(id, number) == 0 ? 0 : errno;
 }
 
 bool cprocess_is_other_file(pid_t id, int theirs, int ours) {

@@ -60,12 +60,11 @@ void cprocess_forbid_core_file(void) {
 static int become(const struct cprocess_start *how, pid_t parent, int report) {
     if (how->watchdog != NULL) {
         pid_t watchdog = getpid();
-        int problem = cprocess_watchdog_fork(how->watchdog, how->family, parent, report);
+        int problem = cprocess_watchdog_fork(how->watchdog, parent, report);
         if (problem != 0) return problem;
         parent = watchdog;
     }
-    if (how->family == cprocess_own_session && setsid() < 0) return errno;
-    if (how->family == cprocess_own_group && setpgid(0, 0) < 0) return errno;
+    if (how->own_session ? setsid() < 0 : setpgid(0, 0) < 0) return errno;
 #ifdef __linux__
     if (how->death_signal != 0) {
         // Ignore errors: the death signal is only an extra safeguard, and some sandboxes forbid prctl.

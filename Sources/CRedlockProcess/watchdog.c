@@ -135,10 +135,14 @@ static void kill_if_descendant(pid_t process) {
 static void kill_descendants(struct cprocess_watchdog *shared) {
     if (cprocess_watchdog_has_group(shared)) kill(-command, SIGKILL);
     if (!is_proc_ours) return;
-    // A script that keeps starting itself anew is faster than a scan of /proc, but not faster than this list.
+    // A script that keeps starting itself anew is faster than a scan of /proc, but not faster than this list. It also has
+    // the children that /proc hides. Their IDs cannot be reused before this process reaps them.
     char children[4096];
     read_text("/proc/thread-self/children", children, sizeof children);
-    for (char *id = strtok(children, " "); id != NULL; id = strtok(NULL, " ")) kill_if_descendant(atoi(id));
+    // Each ID ends with a space, unless the buffer has cut it off.
+    for (char *id = children, *end; (end = strchr(id, ' ')) != NULL; id = end + 1) {
+        if (atoi(id) > 0) kill(atoi(id), SIGKILL);
+    }
     DIR *processes = opendir("/proc");
     if (processes == NULL) return;
     for (struct dirent *entry; (entry = readdir(processes)) != NULL;) kill_if_descendant(atoi(entry->d_name));
@@ -271,26 +275,26 @@ static void watch(struct cprocess_watchdog *shared) {
     }
 }
 
-int cprocess_watchdog_fork(struct cprocess_watchdog *shared, enum cprocess_family family, pid_t parent, int report) {
+int cprocess_watchdog_fork(struct cprocess_watchdog *shared, pid_t parent, int report) {
     owner = parent;
     owner_group = getpgrp();
     is_proc_ours = cprocess_is_proc_ours();
-    shared->has_group = family != cprocess_same_group;
+    shared->has_group = true;
+    // Leave the owner's process group, so that `kill -9 %1` and `timeout -s KILL` do not hit both processes.
+    if (setpgid(0, 0) < 0) return errno;
     (void)cprocess_adopt_orphans();
     rename_process();
     command = fork();
     if (command < 0) return errno;
     shared->command = command == 0 ? getpid() : command;
     if (command == 0) return 0;
-    // Leave the owner's process group, so that `kill -9 %1` and `timeout -s KILL` do not hit both processes.
-    (void)setpgid(0, 0);
     // The command does this too. Its group must exist before anybody looks at it, whichever process runs first.
-    if (family == cprocess_own_group) (void)setpgid(command, command);
+    (void)setpgid(command, command);
     request_wakeups();
     close(report);
     // A copy of a socket would keep the owner's connection open after the owner has closed it.
     for (int descriptor = 0; descriptor < descriptor_limit; descriptor++) close(descriptor);
-    if (shared->has_group) tether();
+    tether();
     watch(shared);
     untether();
     _exit(0);

@@ -13,16 +13,6 @@ package final class ChildProcess: Sendable {
         case ownSession
         /// The child starts a new process group in the current Unix session. The group can be signalled as a whole.
         case ownGroup
-        /// The child stays in this process's group, and so shares the terminal with the rest of a pipeline.
-        case sameGroup
-
-        fileprivate var value: cprocess_family {
-            switch self {
-            case .ownSession: cprocess_own_session
-            case .ownGroup: cprocess_own_group
-            case .sameGroup: cprocess_same_group
-            }
-        }
     }
 
     /// One of the child's standard streams.
@@ -97,7 +87,7 @@ package final class ChildProcess: Sendable {
         let status = unsafe (conditions.withheld + [-1]).withUnsafeBufferPointer { withheld in
             var how = unsafe cprocess_start(
                 arguments: words.pointers, environment: variables.pointers, descriptors: streams,
-                withheld: withheld.baseAddress, family: conditions.family.value,
+                withheld: withheld.baseAddress, own_session: conditions.family == .ownSession ? 1 : 0,
                 mask: conditions.signals.blocked, ignored: conditions.signals.ignored,
                 defaults: conditions.signals.defaults, death_signal: conditions.deathSignal ?? 0,
                 watchdog: watchdog)

@@ -56,10 +56,10 @@ package final class Watchdog: @unchecked Sendable {
         return true
     }
 
-    /// Whether the command has a process group of its own that has never been seen empty.
+    /// Whether the command's process group has never been seen empty.
     package var hasGroup: Bool { unsafe cprocess_watchdog_has_group(shared) }
 
-    /// Signals the command's own process group.
+    /// Signals the command's process group.
     package func signalGroup(_ number: Int32) throws(ChildProcess.SignalFailure) {
         guard hasGroup else { throw .gone }
         try ChildProcess(id: command).signalGroup(number)

@@ -55,21 +55,18 @@ struct cprocess_watchdog_report cprocess_watchdog_report(const struct cprocess_w
 void cprocess_watchdog_acknowledge_stop(struct cprocess_watchdog *shared, int status);
 // Lets the watchdog reap the processes that it has killed at the deadline. Returns true the first time.
 bool cprocess_watchdog_acknowledge_expiry(struct cprocess_watchdog *shared);
-// Whether the command has a process group of its own, with members. Once that is false, it stays false, because an
-// unrelated process may get the group's number.
+// Whether the command's process group has members. Once that is false, it stays false, because an unrelated process
+// may get the group's number.
 bool cprocess_watchdog_has_group(struct cprocess_watchdog *shared);
 // Makes the watchdog exit at its next signal, and leave the descendants running.
 void cprocess_watchdog_dismiss(struct cprocess_watchdog *shared);
-
-// Where a child is put: in a new Unix session, in a new process group of this session, or in this process's group.
-enum cprocess_family { cprocess_own_session, cprocess_own_group, cprocess_same_group };
 
 struct cprocess_start {
     char *const *arguments;    // NULL-terminated; the first is the program, looked up in PATH as in a shell
     char *const *environment;  // NULL-terminated
     int descriptors[3];        // for standard input, output and error
     const int *withheld;       // descriptors that the child does not inherit, whether open or not; ends with -1
-    enum cprocess_family family;
+    int own_session;           // 1: start a new Unix session; 0: start a new process group in the current session
     sigset_t mask;             // signals that are initially blocked in the child
     sigset_t ignored;          // signals that are initially ignored in the child
     sigset_t defaults;         // signals that are reset to the default action in the child

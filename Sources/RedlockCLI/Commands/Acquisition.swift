@@ -36,7 +36,7 @@ final class Acquisition {
         let work = MainThread.start { try await body() }
         MainLoop.shared.handleSignals { signal in
             if signal.number == SIGTSTP { _ = ProcessStart.stop(withGroup: false) }
-            guard ![SIGCHLD, SIGWINCH, SIGTSTP].contains(signal.number) else { return }
+            guard signal.number != SIGTSTP, !ProcessStart.notices.contains(signal.number) else { return }
             self.signal = signal
             if signal.isKey, !self.isWritten { TerminalKey(number: signal.number, missedThisGroup: false).keep() }
             work.cancel()

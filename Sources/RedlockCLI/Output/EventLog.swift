@@ -231,6 +231,11 @@ extension EventLog {
         warning(message, event: "waitingForDescendants")
     }
 
+    func stopping(daemons: [ProcessEntry]) {
+        let names = daemons.filter { !$0.hasEnded }.map(\.description).joined(separator: ", ")
+        warning("stopping the daemons that the command has left: \(names.excerpt(120))", event: "stoppingDaemons")
+    }
+
     /// Says why the completion of the command is not recorded yet, and what ends the wait.
     func waitingToRecord(votes: [NodeVote]) {
         let isFull = votes.contains { $0.detail?.hasPrefix("OOM") == true }

@@ -165,7 +165,7 @@ final class MainLoop: SerialExecutor, TaskExecutor {
             MainThread.start { self.deliver(to: handler) }
         } else if signal.number == SIGTSTP {
             _ = ProcessStart.stop(withGroup: false)
-        } else if signal.number != SIGCHLD, signal.number != SIGWINCH {
+        } else if !ProcessStart.notices.contains(signal.number) {
             Ending.die(of: signal.number)
         }
     }

@@ -7,14 +7,16 @@ import RedlockPlatform
 struct ProcessStart: Sendable {
     /// The signals that are passed on to the child process.
     static let forwarded = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH]
+    /// The awaited signals that neither end nor suspend this program.
+    static let notices = [SIGCHLD, SIGWINCH, SIGTTIN, SIGTTOU]
 
     /// The signal state that this process inherited. The child process starts with the same state.
     let inherited: SignalState
-    /// The signals that the main thread waits for. The set always contains SIGCHLD. It omits any other signal that was
-    /// ignored or blocked when this process started.
+    /// The signals that the main thread waits for. The set always contains SIGCHLD, SIGTTIN and SIGTTOU. It omits any
+    /// other signal that was ignored or blocked when this process started.
     let awaited: sigset_t
-    /// The signals in `awaited` except SIGCHLD. They are unblocked during a blocking write of output, so that they can
-    /// terminate or suspend the program as usual.
+    /// The signals in `awaited` except those three. They are unblocked during a blocking write of output, so that they
+    /// can terminate or suspend the program as usual.
     let ending: sigset_t
 
     /// Reads the inherited state and blocks the signals. Must run before any thread is started, because new threads
@@ -27,6 +29,9 @@ struct ProcessStart: Sendable {
         ending = awaited
         // Always wait for SIGCHLD, even if it was inherited as ignored or blocked, so that the child's exit is noticed.
         unsafe sigaddset(&awaited, SIGCHLD)
+        // This program must keep running while its child has the terminal. These two signals would suspend it when
+        // another member of the process group uses the terminal, and SIGTTOU also when it takes the terminal back.
+        for number in [SIGTTIN, SIGTTOU] { unsafe sigaddset(&awaited, number) }
         self.awaited = awaited
         cprocess_expect_children()
         // Do not die if the reader of the output closes the pipe, or if an output file reaches its size limit.
@@ -36,11 +41,6 @@ struct ProcessStart: Sendable {
         // Install handlers that terminate the program, so that Ctrl-C or SIGTERM works even if a write to standard
         // output or error hangs. The handlers run only during such a write; at other times the signals are blocked.
         for number in Self.forwarded where number != SIGWINCH && inherited.takes(number) { cprocess_end_on(number) }
-        // This program must keep running while its child runs, so block two signals that would suspend the program in
-        // the background. SIGTTOU arrives when the program hands the terminal over. SIGTTIN arrives when another member
-        // of the process group reads from the terminal.
-        var background = Self.set(of: [SIGTTOU, SIGTTIN])
-        unsafe pthread_sigmask(SIG_BLOCK, &background, nil)
     }
 
     /// Opens a placeholder for each closed standard stream (descriptors 0 to 2). Otherwise a new socket could get one

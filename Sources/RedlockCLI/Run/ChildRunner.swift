@@ -65,6 +65,11 @@ final class ChildRunner {
         }
         let command = try start(under: lease, environment: environment)
         let watch = MainThread.start { await self.watch(lease) }
+        MainThread.start { [descendants = run?.descendants] in
+            while descendants?.noteStrangers() == true {
+                await MainThread.sleep(until: .now + Self.checkIntervals.upperBound)
+            }
+        }
         defer {
             watch.cancel()
             run?.descendants.dismissWatchdog()
@@ -81,6 +86,7 @@ final class ChildRunner {
         conditions.input = .inherited
         conditions.output = .inherited
         conditions.errors = .inherited
+        conditions.family = .ownGroup
         conditions.environment = environment
         // Do not pass on the inherited variables that describe the lock of an outer `redlock run`.
         conditions.withoutVariables = [
@@ -88,8 +94,7 @@ final class ChildRunner {
         ]
         conditions.signals = RedlockCommand.start.inherited
         conditions.deathSignal = SIGKILL
-        let descendants = try Descendants(sharingGroup: terminal.isSharedWithPipeline) { pipe, family in
-            conditions.family = family
+        let descendants = try Descendants { pipe in
             conditions.withheld = options.descriptors.others.filter { $0 != pipe }
             return try Watchdog(running: options.command, conditions: conditions, until: lease.validUntil)
         }
@@ -129,7 +134,9 @@ final class ChildRunner {
 
     private func lossHint(for verdict: Verdict, lease: Lease) -> String {
         let overlap = "it may have overlapped with another holder"
-        if run?.couldStopAll == false { return "the command could not be stopped completely; \(overlap)" }
+        if run?.couldStopAll == false || supervisor.hasSurvivors {
+            return "the command could not be stopped completely; \(overlap)"
+        }
         if lease.loss != nil, lease.wasExclusive(until: .now) {
             return "the command ended before the lock expired; its work may be unfinished"
         }
@@ -148,18 +155,12 @@ extension ChildRunner {
         case SIGTSTP:
             guard let run else { return _ = ProcessStart.stop(withGroup: false) }
             if run.exit != nil { run.jobControl.askCommandToSuspend() } else { run.jobControl.suspendWithOrphans() }
+        case SIGTTIN, SIGTTOU: run?.jobControl.pipelineWantsTerminal()
         default:
-            // In a shared group, the command has had the terminal's signal too, and its exit may be the reaction. A
-            // hangup may reach only the leader of the session.
-            let isShared = run?.descendants.sharesGroup == true && signal.isFromTerminal && signal.number != SIGHUP
             // The effect of Ctrl-C or Ctrl-\ depends on whether the child process has exited, so check that first. Its
             // SIGCHLD may still be pending, because the kernel delivers SIGINT and SIGQUIT before SIGCHLD.
-            if signal.isKey, !isShared { reap() }
-            let event = Supervisor.Event.received(
-                .init(number: signal.number, isFromTerminal: terminal.hasSent(signal)))
-            for action in supervisor.handle(event, at: .now) {
-                if !isShared || action != .forward(signal.number, to: .group) { perform(action) }
-            }
+            if signal.isKey { reap() }
+            handle(.received(.init(number: signal.number, isFromTerminal: terminal.hasSent(signal))))
         }
     }
 
@@ -212,7 +213,11 @@ extension ChildRunner {
         case .endWait: endWait()
         case .forward(let number, let recipients): forward(number, to: recipients)
         case .terminateOrphans: run?.descendants.terminateOrphans()
-        case .terminateAll: stopAll { try $0.terminateAll() }
+        case .terminateAll:
+            if case .draining(_, .daemons, _) = supervisor.phase {
+                log.stopping(daemons: run?.descendants.members() ?? [])
+            }
+            stopAll { try $0.terminateAll() }
         case .killAll: stopAll { try $0.signal(SIGKILL, to: .all) }
         case .keep(let key): key.keep()
         case .report(let delay):

@@ -5,16 +5,14 @@ import RedlockPlatform
 /// The child process starts in the background, in its own process group. This program's group stays in the foreground,
 /// so that Ctrl-C also reaches the calling script, or a pager in the same pipeline. If the child tries to use the
 /// terminal, the kernel suspends the child with SIGTTIN or SIGTTOU. Only then does the child move to the foreground.
-///
-/// Only one group can be in the foreground, and the programs of a pipeline use the terminal in turn. So in a pipeline,
-/// the child stays in this program's group.
+/// The terminal moves back in the same way, when another program of the pipeline uses it.
 @MainThread
 final class ControllingTerminal {
     /// The descriptor of /dev/tty; nil if there is no terminal, as in a service or a cron job.
     private let descriptor: Int32?
     /// The processes that may forward SIGHUP when the terminal hangs up: the parent and the session leader.
     private let shells = [getppid(), getsid(0)]
-    /// The terminal's modes before the child first had it.
+    /// The terminal's modes before the child got it.
     private var modes: termios?
 
     init() {
@@ -23,15 +21,6 @@ final class ControllingTerminal {
     }
 
     var exists: Bool { descriptor != nil }
-
-    /// Whether this program is part of a pipeline in the foreground. ksh connects its pipelines by sockets.
-    var isSharedWithPipeline: Bool {
-        isInForeground
-            && (STDIN_FILENO...STDERR_FILENO).contains { descriptor in
-                var file = stat()
-                return unsafe fstat(descriptor, &file) == 0 && [S_IFIFO, S_IFSOCK].contains(file.st_mode & S_IFMT)
-            }
-    }
 
     private var hasHungUp: Bool { descriptor.map { tcgetpgrp($0) < 0 } ?? false }
 

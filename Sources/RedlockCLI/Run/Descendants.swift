@@ -11,10 +11,10 @@ import RedlockPlatform
 final class Descendants {
     /// Whether all descendants can be found. Without /proc, or where subreapers are forbidden, only the command's
     /// process group can be signalled for certain.
-    static let areVisible: Bool = cprocess_adopt_orphans() && ProcessEntry.isAvailable
+    private let areVisible: Bool = cprocess_adopt_orphans() && ProcessEntry.isAvailable
 
-    /// The children that this process already had, as from a shell that ran `exec redlock`.
-    private let inheritedChildren: Set<pid_t> =
+    /// The children of this process that are no work: those of a shell that ran `exec redlock`, and their orphans.
+    private var strangers: Set<pid_t> =
         ChildProcess.hasAny ? Set(ProcessEntry.all().filter { $0.parent == getpid() }.map(\.id)) : []
     /// A pipe that all descendants inherit. Daemons close the pipe, while background work keeps it open. If the pipe
     /// could not be created, no descendant is treated as a daemon.
@@ -25,19 +25,24 @@ final class Descendants {
     private var isWatchdogGone = false
 
     let watchdog: Watchdog
-    /// The command's process group: its own, or that of this program.
-    let group: pid_t
 
-    var sharesGroup: Bool { group != watchdog.command }
-
-    /// Starts the command. `start` gets the pipe's descriptor, which the command must inherit, and its process group.
-    ///
-    /// - Parameter sharingGroup: Whether the command should stay in this program's process group, if it can be tracked.
-    init(sharingGroup: Bool, starting start: (Int32?, ChildProcess.Family) throws -> Watchdog) throws {
-        let sharesGroup = Self.areVisible && sharingGroup
-        watchdog = try start(pipe?.writeEnd, sharesGroup ? .sameGroup : .ownGroup)
-        group = sharesGroup ? getpgrp() : watchdog.command
+    /// Starts the command. `start` gets the pipe's descriptor, which the command must inherit.
+    init(starting start: (Int32?) throws -> Watchdog) throws {
+        OutputStreams.distinguishNull()
+        watchdog = try start(pipe?.writeEnd)
         pipe?.closeWriteEnd()
+    }
+
+    /// Notes the orphans that this program has adopted from strangers, which it could not tell from work after the
+    /// watchdog's death. Returns false if there can be none.
+    func noteStrangers() -> Bool {
+        guard !strangers.isEmpty, !isWatchdogGone else { return false }
+        let children = Set(ProcessEntry.children(of: getpid()).map(\.id))
+        let watchdog = watchdog.process.id
+        if children.contains(watchdog), ProcessEntry(watchdog)?.hasEnded == false {
+            strangers = children.subtracting([watchdog])
+        }
+        return true
     }
 
     /// Reaps the children of this program, and continues the watchdog if it is stopped. Returns true once if the
@@ -77,7 +82,9 @@ extension Descendants {
     /// - Parameter isSkipped: Returns true for a process whose descendants should be omitted.
     func members(skippingBelow isSkipped: (ProcessEntry) -> Bool = { _ in false }) -> [ProcessEntry] {
         guard let root else { return [] }
-        let all = Dictionary(grouping: ProcessEntry.all(), by: \.parent)
+        var all = Dictionary(grouping: ProcessEntry.all(), by: \.parent)
+        let visible = Set(all[root, default: []].map(\.id))
+        all[root, default: []] += ProcessEntry.children(of: root).filter { !visible.contains($0.id) }
         func children(of parent: pid_t) -> [ProcessEntry] {
             all[parent, default: []].flatMap { $0.name == Watchdog.name ? children(of: $0.id) : [$0] }.map { child in
                 var child = child
@@ -95,7 +102,7 @@ extension Descendants {
     }
 
     private func isWork(_ childOfRoot: ProcessEntry) -> Bool {
-        !isWatchdogGone || !inheritedChildren.contains(childOfRoot.id)
+        !isWatchdogGone || !strangers.contains(childOfRoot.id)
     }
 
     /// The kind of descendants that are still running: working processes, only daemons, or none.
@@ -116,7 +123,7 @@ extension Descendants {
         let found = members()
         let session = getsid(0)
         guard pipe != nil, !found.isEmpty, found.allSatisfy({ $0.session != session }),
-            !found.contains(where: { !$0.hasEnded && OutputStreams.mayBeHeld(by: $0.id) })
+            !found.contains(where: { !$0.hasEnded && OutputStreams.mayBeHeld(by: $0) })
         else { return false }
         // A worker that has just forked and exited seems to have no output. A second scan finds its child.
         return members().count == found.count
@@ -134,7 +141,6 @@ extension Descendants {
             switch recipients {
             case .command:
                 try ChildProcess.signal(number, to: watchdog.command) { !watchdog.hasCommandExited && !isWatchdogGone }
-            case .group where sharesGroup: try signal(number, toEach: members().filter { $0.group == group })
             case .group: try watchdog.signalGroup(number)
             case .orphans: signalOrphans(number)
             case .all: try signalAll(number)
@@ -155,16 +161,16 @@ extension Descendants {
 
     private func signalOrphans(_ number: Int32, except done: Set<pid_t> = []) {
         let numbers = number == SIGTERM ? [SIGTERM, SIGCONT] : [number]
-        if Self.areVisible {
+        if areVisible {
             let orphans = members { _ in true }.filter { !done.contains($0.id) }
             for number in numbers { try? signal(number, toEach: orphans) }
-        } else if !done.contains(-group) {
+        } else if !done.contains(-watchdog.command) {
             for number in numbers { try? watchdog.signalGroup(number) }
-            if number == SIGTERM { terminated.insert(-group) }
+            if number == SIGTERM { terminated.insert(-watchdog.command) }
         }
     }
 
-    /// Signals the command's own process group and all descendants outside that group.
+    /// Signals the command's process group and all descendants outside that group.
     private func signalAll(_ number: Int32, except done: Set<pid_t> = []) throws(ChildProcess.SignalFailure) {
         // A script that keeps starting itself anew is faster than a scan of /proc, but not faster than this list.
         if number == SIGKILL, let root {
@@ -182,7 +188,7 @@ extension Descendants {
         var isRefused = false
         do {
             try watchdog.signalGroup(number)
-            recipients.removeAll { $0.group == group && number != SIGKILL }
+            recipients.removeAll { $0.group == watchdog.command && number != SIGKILL }
         } catch {
             isRefused = error == .notPermitted
         }
@@ -190,10 +196,10 @@ extension Descendants {
         if isRefused { throw .notPermitted }
     }
 
-    /// - Throws: `notPermitted` if the command cannot be signalled, or any of the processes cannot be killed.
+    /// - Throws: `notPermitted` if any of the processes cannot be killed.
     private func signal(_ number: Int32, toEach processes: [ProcessEntry]) throws(ChildProcess.SignalFailure) {
         if number == SIGTERM { terminated.formUnion(processes.map(\.id)) }
         let spared = processes.filter { !$0.signal(number) }
-        if spared.contains(where: { number == SIGKILL || $0.id == watchdog.command }) { throw .notPermitted }
+        if number == SIGKILL, !spared.isEmpty { throw .notPermitted }
     }
 }

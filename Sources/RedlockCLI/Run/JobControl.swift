@@ -39,19 +39,27 @@ final class JobControl {
         try? descendants.signal(SIGCONT, to: .all)
     }
 
+    /// Called when the kernel has suspended this program's group, because one of its members has used the terminal.
+    func pipelineWantsTerminal() {
+        guard terminal.belongs(to: descendants.watchdog.command) else { return }
+        terminal.takeBack(from: descendants.watchdog.command)
+        kill(0, SIGCONT)
+    }
+
     /// Called when the command has been suspended.
     ///
     /// - If the command needs the terminal and this program is in the foreground, gives the terminal to the command.
     /// - Otherwise, if the cause is shell job control (such as Ctrl-Z), suspends this program too.
     func commandWasSuspended(by signal: Int32) {
-        let group = descendants.group
+        let group = descendants.watchdog.command
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
-        if wantsTerminal, terminal.isInForeground {
+        let hasTerminal = terminal.belongs(to: group)
+        // A nested `redlock run` may just have given the terminal back to the command's group.
+        if wantsTerminal, terminal.isInForeground || hasTerminal {
             terminal.give(to: group)
             try? descendants.signal(SIGCONT, to: .group)
             return
         }
-        let hasTerminal = terminal.belongs(to: group)
         // Suspend this program only if shell job control suspended the command. While the command has the terminal, any
         // stop signal counts, because some programs turn Ctrl-Z into SIGSTOP.
         let isJobControl = wantsTerminal || signal == SIGTSTP || hasTerminal
@@ -59,10 +67,10 @@ final class JobControl {
         isSuspendWanted = false
         guard suspendDescendants() else { return }
         terminal.takeBack(from: group)
-        // If this program runs under another `redlock run`, only that outer process can hand over the terminal. To
-        // request the terminal, suspend our process group with the same SIGTTIN or SIGTTOU that suspended the command.
-        let asksOuter = wantsTerminal && HeldLocks.inherited.depth > 0
-        let hasStopped = ProcessStart.stop(withGroup: hasTerminal || asksOuter, by: asksOuter ? signal : SIGTSTP)
+        // Suspend this program's group as the kernel would have done without it. The shell, or an outer `redlock run`,
+        // then knows that the job needs the terminal.
+        let hasStopped = ProcessStart.stop(
+            withGroup: hasTerminal || wantsTerminal, by: wantsTerminal ? signal : SIGTSTP)
         _ = stopIfLockIsLost()
         if hasTerminal, descendants.watchdog.hasGroup { terminal.give(to: group) }
         // If this program failed to suspend itself, no shell will give it the terminal. A command that needs the

@@ -31,19 +31,26 @@ enum OutputStreams {
     ///
     /// That is assumed of another user's process, whose descriptors are hidden. A process of this user that hides them
     /// guards secrets, as gpg-agent does, and is no worker.
-    static func mayBeHeld(by process: pid_t) -> Bool {
-        guard Files.destination(ofLink: "/proc/\(process)/exe") != nil else {
-            return users(of: process) != users(of: getpid())
-        }
+    static func mayBeHeld(by process: ProcessEntry) -> Bool {
+        guard Files.destination(ofLink: "/proc/\(process.id)/exe") != nil else { return !process.isOfThisUser }
         return descriptors.contains { theirs in
-            guard let stream = Stream(theirs, of: process) else { return false }
+            guard let stream = Stream(theirs, of: process.id) else { return false }
             return descriptors.contains { ours in
-                Stream(ours, of: getpid()) == stream && !cprocess_is_other_file(process, theirs, ours)
+                Stream(ours, of: getpid()) == stream && !cprocess_is_other_file(process.id, theirs, ours)
             }
         }
     }
 
-    private static func users(of process: pid_t) -> Substring? {
-        Files.text(of: "/proc/\(process)/status")?.split(separator: "\n").first { $0.hasPrefix("Uid:") }
+    /// Where the kernel does not compare open files, replaces this program's /dev/null by one that differs from any
+    /// daemon's in a flag without effect. The caller's open file is not touched.
+    static func distinguishNull() {
+        for descriptor in descriptors where fcntl(descriptor, F_GETFD) & FD_CLOEXEC == 0 {
+            guard ProcessEntry.isAvailable, let stream = Stream(descriptor, of: getpid()), stream.path == "/dev/null"
+            else { continue }
+            let copy = unsafe open(stream.path, stream.flags | O_DSYNC | O_CLOEXEC)
+            guard copy >= 0 else { continue }
+            if !cprocess_is_other_file(getpid(), copy, descriptor) { dup2(copy, descriptor) }
+            close(copy)
+        }
     }
 }

@@ -16,8 +16,8 @@ struct ProcessEntry: CustomStringConvertible {
     /// Whether the process is a zombie.
     let hasEnded: Bool
     let isStopped: Bool
-    /// Tells the process from a later one with its ID.
-    private let startTime: Substring
+    /// Tells the process from a later one with its ID; nil if /proc hides the process.
+    private let startTime: Substring?
 
     var description: String { "\(id) (\(String(name).printable))" }
 
@@ -41,21 +41,45 @@ struct ProcessEntry: CustomStringConvertible {
         startTime = fields[20]
     }
 
+    /// A process that only its parent's list shows, as under the mount option `hidepid`.
+    private init(hidden id: pid_t, parent: pid_t) {
+        self.id = id
+        self.parent = parent
+        group = getpgid(id)
+        session = getsid(id)
+        (name, hasEnded, isStopped, startTime) = ("hidden", false, false, nil)
+    }
+
     static func all() -> [ProcessEntry] {
         (Files.names(in: "/proc") ?? []).compactMap { pid_t($0).flatMap(ProcessEntry.init) }
     }
 
-    /// The children of a process's main thread. This is much faster than ``all()``, but some kernels lack the list.
+    /// The children of a process's main thread, also hidden ones. This is much faster than ``all()``, but some kernels
+    /// lack the list.
     static func children(of id: pid_t) -> [ProcessEntry] {
-        let ids = Files.text(of: "/proc/\(id)/task/\(id)/children")?.split(separator: " ") ?? []
-        return ids.compactMap { pid_t($0).flatMap(ProcessEntry.init) }.filter { $0.parent == id }
+        childIDs(of: id).map { ProcessEntry($0) ?? ProcessEntry(hidden: $0, parent: id) }.filter { $0.parent == id }
+    }
+
+    private static func childIDs(of id: pid_t) -> [pid_t] {
+        guard isAvailable, let list = Files.text(of: "/proc/\(id)/task/\(id)/children") else { return [] }
+        return list.split(separator: " ").compactMap { pid_t($0) }
+    }
+
+    /// Whether the process runs as this program's user.
+    var isOfThisUser: Bool {
+        func users(_ id: pid_t) -> Substring? {
+            Files.text(of: "/proc/\(id)/status")?.split(separator: "\n").first { $0.hasPrefix("Uid:") }
+        }
+        return startTime == nil ? getuid() != 0 && signal(0) : users(id) == users(getpid())
     }
 
     /// Signals the process, unless it has exited. Returns false if it runs as a user whom this program may not signal.
     @discardableResult
     func signal(_ number: Int32) -> Bool {
         do {
-            try ChildProcess.signal(number, to: id) { ProcessEntry(id)?.startTime == startTime }
+            try ChildProcess.signal(number, to: id) {
+                startTime == nil ? Self.childIDs(of: parent).contains(id) : ProcessEntry(id)?.startTime == startTime
+            }
             return true
         } catch {
             return error == .gone || hasEnded

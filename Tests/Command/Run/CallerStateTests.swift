@@ -42,30 +42,27 @@ struct CallerStateTests {
     }
 
     @Test(
-        "The programs of a pipeline use the terminal in turn, with and without job control",
-        arguments: ["set -m;", ""], ["RUN | OTHER", "OTHER | RUN"])
-    func pipeline(shell: String, order: String) async throws {
+        "The programs of a pipeline use the terminal in turn, also after `fg`",
+        arguments: ["RUN | OTHER", "OTHER | RUN", "RUN | OTHER & fg"])
+    func pipeline(order: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         let first = "read a </dev/tty; echo $a; seq 100000"
         let second = "read a; read b </dev/tty; cat >/dev/null; exit $((a + b))"
         let (inner, other) = order.hasPrefix("RUN") ? (first, second) : (second, first)
         let run = CLI.words(["run", "r", "--", "sh", "-c", inner], on: cluster.urls).map(quoted).joined(separator: " ")
         let line = order.replacing("OTHER", with: "sh -c \(quoted(other))").replacing("RUN", with: run)
-        let terminal = try Terminal(running: "\(shell) \(line); exit $?")
+        let terminal = try Terminal(running: "set -m; \(line); exit $?")
         terminal.type("3\n4\n")
         #expect(await terminal.status() == .exited(7))
     }
 
-    @Test("In a pipeline, the command gets Ctrl-C once")
-    func interrupt() async throws {
+    @Test("A script in the background is suspended when its command needs the terminal, so that `fg` continues it")
+    func background() async throws {
         let cluster = try await startCluster(nodes: 1)
-        // `read` returns at each signal, so that two signals do not merge into one.
-        let work = "set -o posix; trap 'n=$((n + 1))' INT; exec <> <(:); echo ready >&2; read -t 60; read -t 1; exit $n"
-        let run = CLI.words(["run", "r", "--", "bash", "-c", work], on: cluster.urls).map(quoted).joined(separator: " ")
-        let terminal = try Terminal(running: "set -m; true | \(run); exit $?")
-        _ = await terminal.read { $0.contains("ready") }
-        terminal.type("\u{3}")
-        #expect(await terminal.status() == .exited(1))
+        let run = CLI.words(["run", "r", "--", "sh", "-c", "read x; exit $x"], on: cluster.urls).map(quoted)
+        let terminal = try Terminal(running: "set -m; (\(run.joined(separator: " ")); exit $?) & wait $!; fg")
+        terminal.type("5\n")
+        #expect(await terminal.status() == .exited(5))
     }
 
     @Test("In a pipeline, Ctrl-Z suspends all work, and `fg` continues it")

@@ -40,9 +40,9 @@ struct DaemonTests {
     func stubborn(end: String) async throws {
         let daemon = #"trap "echo signalled >>log" TERM; echo $$ >pid; while :; do sleep 0.1; done"#
         let lines = try await expect(
-            "{ $RUN --grace 2s r -- bash job; } 2>/dev/null; cat log; ! kill $(cat pid) 2>/dev/null",
+            "$RUN --grace 2s r -- bash job; cat log; ! kill $(cat pid) 2>/dev/null",
             job: "setsid sh -c '\(daemon)' &>/dev/null & until [ -s pid ]; do :; done; \(end)")
-        #expect(lines == ["signalled"])
+        #expect(lines.count { $0 == "signalled" } == 1 && lines.contains { $0.contains("stopping the daemons") })
     }
 
     @Test("A retry begins only when the daemon of the failed attempt has ended")
@@ -86,6 +86,42 @@ struct DaemonTests {
     func sameFile(file: String) async throws {
         try await expect(
             "$RUN r -- bash job &>>\(file) && kill $(cat pid)", job: "setsid sleep 600 &>\(file) & echo $! >pid")
+    }
+
+    @Test(
+        "Where open files cannot be compared, a daemon's /dev/null is still told from the job's",
+        arguments: [true, false])
+    func withoutComparison(isDaemon: Bool) async throws {
+        let sandbox = try await preloading(Programs.shim("no-handles")).joined(separator: " ")
+        let work = isDaemon ? "sleep 600 <>/dev/null >&0 2>&0" : "sh -c 'sleep 1; touch done'"
+        try await expect(
+            "\(sandbox) $RUN r -- bash job 1<>/dev/null 2>&1; \(isDaemon ? "kill $(cat pid)" : "test -e done")",
+            job: "setsid \(work) & echo $! >pid")
+    }
+
+    @Test(
+        "A process of this user that /proc hides is a daemon, and is stopped after a failure",
+        .enabled(if: canUnshare, "it needs root"), arguments: [0, 1])
+    func hiddenAgent(code: Int) async throws {
+        // A program that its user may not read cannot be inspected.
+        try folder.write(
+            """
+            mount -o remount,hidepid=2 /proc; install -m 711 /bin/sleep agent; install -m 755 $R redlock; chmod 777 .
+            setpriv --reuid 65534 --regid 65534 --clear-groups ./redlock run --node-timeout 10s r -- bash job
+            test $? = \(code) && \(code == 0 ? "" : "!") kill $(cat pid)
+            """, to: "scene")
+        try await expect(
+            "unshare --pid --fork --mount-proc bash scene",
+            job: "setsid ./agent 600 &>/dev/null & echo $! >pid; while [ -e /proc/$! ]; do :; done; exit \(code)")
+    }
+
+    @Test("If the watchdog is killed, the orphan of a helper that the shell has started is left alone")
+    func strangersOrphan() async throws {
+        try await expect(
+            """
+            ( (until [ -e begun ]; do sleep 0.1; done; setsid sleep 600 &>/dev/null & echo $! >pid) & exec $RUN r -- bash job)
+            test $? = 137 && kill $(cat pid)
+            """, job: "touch begun; until [ -s pid ]; do sleep 0.1; done; sleep 2; kill -KILL $PPID; sleep 60")
     }
 
     @Test(
