@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
+#include <termios.h>
 #include <unistd.h>
 
 #ifdef __linux__
@@ -25,6 +26,8 @@ static const clockid_t boot_clock = CLOCK_MONOTONIC;
 static const long longest_wait = 1000000000;
 // The owner opens only descriptors below this number.
 static const int descriptor_limit = 1024;
+// No process ID is higher.
+static const pid_t highest_id = 1 << 22;
 
 // The memory that the watchdog shares with its owner. See cprocess_watchdog_report.
 struct cprocess_watchdog {
@@ -36,6 +39,7 @@ struct cprocess_watchdog {
     atomic_bool is_finished;
     atomic_bool is_expiry_acknowledged;
     atomic_bool has_group;
+    atomic_bool is_kill_requested;
     atomic_bool is_dismissed;
 };
 
@@ -91,6 +95,10 @@ bool cprocess_watchdog_has_group(struct cprocess_watchdog *shared) {
     return shared->has_group;
 }
 
+void cprocess_watchdog_request_kill(struct cprocess_watchdog *shared) {
+    shared->is_kill_requested = true;
+}
+
 void cprocess_watchdog_dismiss(struct cprocess_watchdog *shared) {
     shared->is_dismissed = true;
 }
@@ -131,12 +139,27 @@ static void kill_if_descendant(pid_t process) {
     if (handle >= 0) close(handle);
 }
 
+// Without /proc, only waitid tells which IDs are children of this process. Most follow the command's ID closely, so the
+// search begins there, and again after each exit, which may have left new orphans.
+static void kill_children_by_search(void) {
+    for (pid_t step = 0; step < highest_id; step++) {
+        pid_t id = 1 + (command - 1 + step) % highest_id;
+        siginfo_t info;
+        if (waitid(P_PID, (id_t)id, &info, WEXITED | WNOHANG | WNOWAIT) == 0) kill(id, SIGKILL);
+        sigset_t pending;
+        if (step % 1024 == 1023 && sigpending(&pending) == 0 && sigismember(&pending, SIGCHLD) == 1) return;
+    }
+}
+
 // The caller repeats this after each exit of a child, until none is left.
 static void kill_descendants(struct cprocess_watchdog *shared) {
     if (cprocess_watchdog_has_group(shared)) kill(-command, SIGKILL);
-    if (!is_proc_ours) return;
-    // A script that keeps starting itself anew is faster than a scan of /proc, but not faster than this list. It also has
-    // the children that /proc hides. Their IDs cannot be reused before this process reaps them.
+    if (!is_proc_ours) {
+        kill_children_by_search();
+        return;
+    }
+    // A script that keeps starting itself anew is faster than a scan of /proc, but not faster than this list. It also
+    // has the children that /proc hides. Their IDs cannot be reused before this process reaps them.
     char children[4096];
     read_text("/proc/thread-self/children", children, sizeof children);
     // Each ID ends with a space, unless the buffer has cut it off.
@@ -149,12 +172,26 @@ static void kill_descendants(struct cprocess_watchdog *shared) {
     closedir(processes);
 }
 
+// MARK: - The terminal
+
+// The terminal and its modes at the start; -1 unless the owner was in the foreground then.
+static int terminal = -1;
+static struct termios modes;
+
+static void note_terminal(void) {
+    int opened = open("/dev/tty", O_RDWR);
+    if (opened >= 0 && tcgetpgrp(opened) == owner_group && tcgetattr(opened, &modes) == 0) {
+        terminal = opened;
+    } else if (opened >= 0) {
+        close(opened);
+    }
+}
+
 // Gives the terminal back to the caller of an owner that has died while the command had it.
 static void return_terminal(void) {
-    int terminal = open("/dev/tty", O_RDWR);
-    if (terminal < 0) return;
-    if (tcgetpgrp(terminal) == command) tcsetpgrp(terminal, owner_group);
-    close(terminal);
+    if (terminal < 0 || tcgetpgrp(terminal) != command) return;
+    tcsetattr(terminal, TCSANOW, &modes);
+    tcsetpgrp(terminal, owner_group);
 }
 
 // MARK: - Watching
@@ -165,8 +202,8 @@ static void signal_owner(int number) {
 
 // Waits for a signal. Returns false on timeout.
 //
-// The command expects its parent to be the owner, so a signal from a descendant is passed on, as is one whose sender has
-// exited. Other senders, such as systemd, signal the owner themselves, and it must not get their signal twice.
+// The command expects its parent to be the owner, so a signal from a descendant is passed on, as is one whose sender
+// has exited. Other senders, such as systemd, signal the owner themselves, and it must not get their signal twice.
 static bool take_signal(sigset_t signals, long nanoseconds) {
     siginfo_t info;
     struct timespec limit = cprocess_timespec(nanoseconds);
@@ -264,7 +301,7 @@ static void watch(struct cprocess_watchdog *shared) {
         long deadline = shared->deadline;
         long wait = deadline - now();
         if (wait <= 0 && !atomic_exchange(&shared->has_expired, true)) signal_owner(SIGCHLD);
-        if (shared->has_expired || getppid() != owner) {
+        if (shared->has_expired || shared->is_kill_requested || getppid() != owner) {
             if (getppid() != owner && shared->has_group) return_terminal();
             kill_descendants(shared);
             wait = longest_wait;
@@ -295,6 +332,7 @@ int cprocess_watchdog_fork(struct cprocess_watchdog *shared, pid_t parent, int r
     // A copy of a socket would keep the owner's connection open after the owner has closed it.
     for (int descriptor = 0; descriptor < descriptor_limit; descriptor++) close(descriptor);
     tether();
+    note_terminal();
     watch(shared);
     untether();
     _exit(0);

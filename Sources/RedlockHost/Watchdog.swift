@@ -65,6 +65,12 @@ package final class Watchdog: @unchecked Sendable {
         try ChildProcess(id: command).signalGroup(number)
     }
 
+    /// Makes the watchdog kill until no descendant is left. It must not have been reaped.
+    package func requestKill() {
+        unsafe cprocess_watchdog_request_kill(shared)
+        process.signal(SIGCONT)
+    }
+
     /// Ends the watchdog and reaps it. The descendants that are left keep running.
     package func dismiss() {
         unsafe cprocess_watchdog_dismiss(shared)

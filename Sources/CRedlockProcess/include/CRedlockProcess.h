@@ -58,6 +58,8 @@ bool cprocess_watchdog_acknowledge_expiry(struct cprocess_watchdog *shared);
 // Whether the command's process group has members. Once that is false, it stays false, because an unrelated process
 // may get the group's number.
 bool cprocess_watchdog_has_group(struct cprocess_watchdog *shared);
+// Makes the watchdog kill all descendants from its next signal on.
+void cprocess_watchdog_request_kill(struct cprocess_watchdog *shared);
 // Makes the watchdog exit at its next signal, and leave the descendants running.
 void cprocess_watchdog_dismiss(struct cprocess_watchdog *shared);
 

@@ -6,11 +6,11 @@ import RedlockPlatform
 ///
 /// Signalling the command's process group is not enough, because programs such as `timeout` and `setsid` leave the
 /// group. So the command runs below a `Watchdog`, which adopts orphans. The rule: *work is what descends from the
-/// watchdog, and each process is signalled through a handle that cannot mean another one.* This program is a subreaper
-/// too, and takes the watchdog's place if that dies.
+/// watchdog, and no ID is signalled that may have been reused* (``ProcessEntry/signal(_:)``). This program is a
+/// subreaper too, and takes the watchdog's place if that dies.
 final class Descendants {
-    /// Whether all descendants can be found. Without /proc, or where subreapers are forbidden, only the command's
-    /// process group can be signalled for certain.
+    /// Whether all descendants can be found. Without /proc, or where subreapers are forbidden, signals go to the
+    /// command's process group instead.
     private let areVisible: Bool = cprocess_adopt_orphans() && ProcessEntry.isAvailable
 
     /// The children of this process that are no work: those of a shell that ran `exec redlock`, and their orphans.
@@ -118,7 +118,7 @@ extension Descendants {
     }
 
     /// Descendants are daemons if they have closed the inherited pipe, left this Unix session and redirected their
-    /// output, as gpg-agent and ssh's control master do. One that cannot be seen is work.
+    /// output, as gpg-agent and ssh's control master do. Without /proc, all are work.
     private func hasOnlyDaemons() -> Bool {
         let found = members()
         let session = getsid(0)
@@ -143,6 +143,7 @@ extension Descendants {
                 try ChildProcess.signal(number, to: watchdog.command) { !watchdog.hasCommandExited && !isWatchdogGone }
             case .group: try watchdog.signalGroup(number)
             case .orphans: signalOrphans(number)
+            case .all where number == SIGKILL: try killAll()
             case .all: try signalAll(number)
             }
         } catch .gone {}
@@ -163,43 +164,38 @@ extension Descendants {
         let numbers = number == SIGTERM ? [SIGTERM, SIGCONT] : [number]
         if areVisible {
             let orphans = members { _ in true }.filter { !done.contains($0.id) }
-            for number in numbers { try? signal(number, toEach: orphans) }
+            for number in numbers { for orphan in orphans { orphan.signal(number) } }
+            if number == SIGTERM { terminated.formUnion(orphans.map(\.id)) }
         } else if !done.contains(-watchdog.command) {
             for number in numbers { try? watchdog.signalGroup(number) }
             if number == SIGTERM { terminated.insert(-watchdog.command) }
         }
     }
 
-    /// Signals the command's process group and all descendants outside that group.
-    private func signalAll(_ number: Int32, except done: Set<pid_t> = []) throws(ChildProcess.SignalFailure) {
-        // A script that keeps starting itself anew is faster than a scan of /proc, but not faster than this list.
-        if number == SIGKILL, let root {
+    private func killAll() throws(ChildProcess.SignalFailure) {
+        if !isWatchdogGone {
+            watchdog.requestKill()
+        } else if let root {
+            // A script that keeps starting itself anew is faster than a scan of /proc, but not faster than this list.
             for child in ProcessEntry.children(of: root) where isWork(child) { child.signal(SIGKILL) }
         }
+        let spared = members().filter { !$0.signal(SIGKILL) }
+        do { try watchdog.signalGroup(SIGKILL) } catch .gone {}
+        if !spared.isEmpty { throw .notPermitted }
+    }
+
+    /// Signals the command's process group and all descendants outside that group.
+    private func signalAll(_ number: Int32, except done: Set<pid_t> = []) throws(ChildProcess.SignalFailure) {
         // Skip the processes that a nested `redlock` will signal, so that none is signalled twice. A nested `redlock`
         // forwards SIGTERM to its direct children, and suspends or continues all of its descendants.
         let name = ProcessEntry(getpid())?.name
-        var recipients = members { $0.name == name && ![SIGTERM, SIGKILL].contains(number) }
+        var recipients = members { $0.name == name && number != SIGTERM }
         if number == SIGTERM {
             terminated.formUnion(recipients.map(\.id))
             let nested = recipients.filter { $0.name == name }.map(\.id)
             recipients.removeAll { nested.contains($0.parent) || done.contains($0.id) }
         }
-        var isRefused = false
-        do {
-            try watchdog.signalGroup(number)
-            recipients.removeAll { $0.group == watchdog.command && number != SIGKILL }
-        } catch {
-            isRefused = error == .notPermitted
-        }
-        try signal(number, toEach: recipients)
-        if isRefused { throw .notPermitted }
-    }
-
-    /// - Throws: `notPermitted` if any of the processes cannot be killed.
-    private func signal(_ number: Int32, toEach processes: [ProcessEntry]) throws(ChildProcess.SignalFailure) {
-        if number == SIGTERM { terminated.formUnion(processes.map(\.id)) }
-        let spared = processes.filter { !$0.signal(number) }
-        if number == SIGKILL, !spared.isEmpty { throw .notPermitted }
+        for recipient in recipients where recipient.group != watchdog.command { recipient.signal(number) }
+        do { try watchdog.signalGroup(number) } catch .gone {}
     }
 }

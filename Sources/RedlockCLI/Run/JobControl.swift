@@ -39,7 +39,9 @@ final class JobControl {
         try? descendants.signal(SIGCONT, to: .all)
     }
 
-    /// Called when the kernel has suspended this program's group, because one of its members has used the terminal.
+    /// Called when another member of this program's group has used the terminal, so that the kernel has suspended the
+    /// members that do not block the signal. If one of them is a calling script, the shell may see that first, and take
+    /// the terminal; `fg` then continues the job.
     func pipelineWantsTerminal() {
         guard terminal.belongs(to: descendants.watchdog.command) else { return }
         terminal.takeBack(from: descendants.watchdog.command)

@@ -17,7 +17,7 @@ struct CallerStateTests {
         "stty echo", "stty echo; exit 3", "stty echo; \(daemon)", "stty echo; \(daemon) exit 3",
         "stty -echo; kill -KILL $$", "stty -echo; kill $PPID; sleep 60",
         #"stty -echo; trap "" TERM; redis-cli -u $0 del r; sleep 60"#, "stty -echo; kill -KILL $PPID; sleep 60",
-        "stty echo; kill -KILL ${REDLOCK_HELD%% *}; sleep 60",
+        "stty -echo; kill -KILL ${REDLOCK_HELD%% *}; sleep 60",
     ]
 
     @Test(

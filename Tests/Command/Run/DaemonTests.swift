@@ -142,12 +142,17 @@ struct DaemonTests {
         try await expect("unshare --pid --fork --mount-proc bash scene")
     }
 
-    @Test("The /proc of another namespace is not read", .enabled(if: canUnshare, "it needs root"))
+    @Test(
+        "The /proc of another namespace is not read, and work in another session still ends with the lock",
+        .enabled(if: canUnshare, "it needs root"))
     func foreignProc() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let program = try cluster.start("exec unshare --pid --fork --kill-child $RUN r -- sh -c 'sleep 600 &'")
+        try folder.write("setsid timeout 600 sh -c 'echo $$ >pid; exec sleep 600' &", to: "job")
+        try folder.write("$RUN --grace 0.1 r -- sh job; test $? = 76 && ! kill $(cat pid)", to: "scene")
+        let program = try cluster.start("cd \(folder.path); exec unshare --pid --fork --kill-child bash scene")
         #expect(await program.skip(to: "waiting for its descendants").contains("cannot see"))
         cluster.onAll("DEL", "r")
-        await program.expect(exit: 76)
+        await program.expect(exit: 0)
+        withExtendedLifetime(folder) {}
     }
 }
