@@ -113,8 +113,11 @@ struct DiagnosisTests {
     }
 
     @Test(
-        "The doctor warns of a quarantine below 8 s, and names the one that covers a raised TTL",
-        arguments: [(30, 36, nil), (30, 8, nil), (30, 7, "8 s or more"), (60, 36, "--quarantine 66s"), (60, 66, nil)]
+        "The doctor warns of a quarantine below 8 s, and names the one that covers the TTL",
+        arguments: [
+            (30, 36, nil), (2, 8, nil), (30, 8, "--quarantine 36s"), (30, 7, "8 s or more"),
+            (60, 36, "--quarantine 66s"), (60, 66, nil),
+        ]
             as [(Int64, Int64, String?)])
     func quarantineLength(ttl: Int64, length: Int64, advice: String?) {
         var settings = Settings.standard
