@@ -51,7 +51,7 @@ extension FeatureCost {
             let requests = try before.flatMap { before in try server.requests().map { $0 - before } }
             return FeatureCost(seconds: figures[0], cpuSeconds: figures[1], megabytes: figures[2], requests: requests)
         }
-        _ = try run("$REDLOCK init; $REDLOCK init --node $OTHER; " + feature.preparation)
+        _ = try run("$REDLOCK init --never-used; $REDLOCK init --never-used --node $OTHER; " + feature.preparation)
         let floor = try run(feature.floor.script)
         return (try run(feature.script), floor)
     }
