@@ -7,7 +7,8 @@ struct AnswerReader {
     struct Expectation {
         /// The command's operation; nil for the reads that ``MarkerCheck`` needs.
         let operation: Command.Operation?
-        /// The number of commands that the reply answers: 1, or more for a ``BatchScript``.
+        /// The number of commands that the reply answers: 1, or more for a ``BatchScript``. For the reads of a
+        /// ``MarkerCheck``, the number of replies.
         let count: Int32
 
         var verb: Verb? { if case .verb(let verb) = operation { verb } else { nil } }
@@ -33,11 +34,17 @@ struct AnswerReader {
     var markerCheck: MarkerCheck?
 
     /// Records the reads of the ``MarkerCheck`` as pending, if lock commands were sent since the last ones. Returns
-    /// true if the caller must now send them.
-    mutating func expectMarkerIfNeeded() -> Bool {
-        guard expected.last(where: { $0.verb != nil || $0.operation == nil })?.verb != nil else { return false }
-        expected.append(Expectation(nil))
-        return true
+    /// how many the caller must now send: none, that of the marker, or that of the evictions too.
+    mutating func expectMarkerIfNeeded() -> Int {
+        var reads = 0
+        for expectation in expected.reversed() {
+            guard expectation.operation != nil else { break }
+            if let verb = expectation.verb {
+                reads = max(reads, markerCheck?.readsEvictions(after: verb) == true ? 2 : 1)
+            }
+        }
+        if reads > 0 { expected.append(Expectation(nil, count: reads)) }
+        return reads
     }
 
     /// Delivers the answer to the oldest pending command. A ``MarkerCheck`` may delay the delivery until it has ruled
@@ -83,6 +90,8 @@ struct AnswerReader {
             readBatch(reply, of: verb, count: Int(expected[oldest].count), into: &answers)
         case .verb(let verb):
             add(Answer(reply, to: verb), to: &answers)
+        case nil where expected[oldest].count == 1:
+            try markerCheck?.compare(marker: reply, stats: nil, passingTo: &answers)
         case nil:
             guard let marker = gathered.popLast() else { return gathered.append(reply) }
             try markerCheck?.compare(marker: marker, stats: reply, passingTo: &answers)

@@ -3,9 +3,9 @@ internal import RedlockCore
 /// Discards grants that a server issued just after `FLUSHALL` or an eviction.
 ///
 /// Neither closes a connection, and the next probe may be a second away. The rule: *every socket write that contains
-/// lock commands ends with a read of the data-loss marker and of `evicted_keys`. The answers to those commands are
-/// delivered only if both are as in the last probe.* The reads need no extra round trip, and are shared by all commands
-/// in the write. The server's policy cannot replace the count: it may be hidden, or have changed a moment ago.
+/// lock commands ends with a read of the data-loss marker, and of `evicted_keys` if a lost key could change an answer.
+/// The answers are delivered only if both are as in the last probe.* The reads need no extra round trip, and are shared
+/// by all commands in the write. The server's policy cannot replace the count: it may be hidden, or have just changed.
 ///
 /// If only the marker has changed, the connection is closed, and the next handshake reveals the data loss. A full cache
 /// evicts all the time, and holders must still be able to renew. So this check leaves the connection open after an
@@ -24,6 +24,15 @@ struct MarkerCheck {
         evictions = try? handshake.primary.get().evictions
     }
 
+    /// Whether the command must be followed by `INFO stats`, which costs the server more than a lock command does. A
+    /// release needs it only on a server that evicts, where the count explains a changed marker.
+    func readsEvictions(after verb: Verb) -> Bool {
+        switch verb {
+        case .acquire, .extend: true
+        default: evictions ?? 0 > 0
+        }
+    }
+
     /// Appends the answer to `answers`, or holds it back until the data-loss marker has been checked. The order of the
     /// answers is preserved.
     ///
@@ -40,11 +49,11 @@ struct MarkerCheck {
 
     /// Delivers the answers that were waiting for these reads. Throws if only the marker has changed.
     ///
-    /// - Parameter stats: The reply to `INFO stats`.
-    mutating func compare(marker: Reply, stats: Reply, passingTo answers: inout [Answer])
+    /// - Parameter stats: The reply to `INFO stats`; nil if it was not sent.
+    mutating func compare(marker: Reply, stats: Reply?, passingTo answers: inout [Answer])
         throws(ReplyReader.ProtocolError)
     {
-        let hasEvicted = ServerInfoReader.evictions(in: stats) != evictions
+        let hasEvicted = stats.map { ServerInfoReader.evictions(in: $0) != evictions } ?? false
         guard withheld.isEmpty || hasEvicted || marker == self.marker else { throw .markerChanged }
         for (answer, mayFollowLoss) in withheld { answers.append(hasEvicted && mayFollowLoss ? Self.evicted : answer) }
         withheld.empty()

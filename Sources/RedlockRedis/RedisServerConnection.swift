@@ -127,7 +127,9 @@ final class RedisServerConnection {
     }
 
     func flush() {
-        if !markerReads.isEmpty, answerReader.expectMarkerIfNeeded() { for read in markerReads { write(read) } }
+        if !markerReads.isEmpty {
+            for index in 0..<answerReader.expectMarkerIfNeeded() { write(markerReads[index]) }
+        }
         socket.flush()
     }
 

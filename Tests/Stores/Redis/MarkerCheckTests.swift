@@ -18,9 +18,9 @@ struct MarkerCheckTests {
 
     init() { reader.markerCheck = MarkerCheck(marker: Self.marker, handshake: .server(ServerInfo())) }
 
-    /// Returns whether the write ends with a read of the data-loss marker.
+    /// Returns the number of reads with which the write ends.
     @discardableResult
-    private mutating func write(_ operations: Command.Operation...) -> Bool {
+    private mutating func write(_ operations: Command.Operation...) -> Int {
         reader.expect(operations.map { AnswerReader.Expectation($0) })
         return reader.expectMarkerIfNeeded()
     }
@@ -91,7 +91,14 @@ struct MarkerCheckTests {
             write(.replaceMarker("first", insteadOf: nil)),
             write(Self.acquire, .ask(.clock)),
         ]
-        #expect(reads == [false, true, false, false, true])
+        #expect(reads == [0, 2, 0, 0, 2])
+    }
+
+    @Test("Releases alone read the evictions only on a server that has evicted", arguments: [0, 1])
+    mutating func releases(evictions: Int) throws {
+        try probeCache(evictions: evictions)
+        let reads = [write(.verb(.release())), write(Self.acquire, .verb(.release()))]
+        #expect(reads == [1 + evictions, 2])
     }
 
     @Test("A grant waits for the marker, and no later answer overtakes it")
@@ -112,7 +119,7 @@ struct MarkerCheckTests {
         try receive(.ok, Self.marker, Self.stats, .integer(1))
         #expect(answers == [.granted])
         write(.verb(.extend(milliseconds: 1)))
-        try receive(Self.marker, Self.stats, .integer(0), Self.marker, Self.stats)
+        try receive(Self.marker, .integer(0), Self.marker, Self.stats)
         #expect(answers == [.granted, .released, .missing])
     }
 
@@ -131,7 +138,7 @@ struct MarkerCheckTests {
         write()
         try receive(.list([1, 0, 0].map { .integer($0) }))
         #expect(answers.isEmpty)
-        try receive(Self.marker, Self.stats)
+        try receive(Self.marker)
         #expect(answers == [.released, .missing, .missing])
     }
 
@@ -158,7 +165,7 @@ struct MarkerCheckTests {
         let skips = [reader.skipNextExpected(), reader.skipNextExpected()]
         #expect(skips == [true, false], "only one AUTH is in flight")
         write(Self.acquire)
-        try receive(Self.marker, Self.stats, .ok, .null, Self.marker, Self.stats)
+        try receive(Self.marker, .ok, .null, Self.marker, Self.stats)
         #expect(answers.map(\.vote) == [.granted, .heldByAnother])
     }
 }
