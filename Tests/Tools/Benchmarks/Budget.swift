@@ -26,7 +26,7 @@ enum Budget {
     /// Each limit of allocations is less than one above what the library needs, so a single new one fails. The bytes of
     /// a lease differ by up to 30 between runs, so their limits are about 40 above the median.
     private static let limits: [(nodes: Int, plain: Double, withLock: Double, leaseBytes: Double)] = [
-        (1, 32.5, 46.5, 1_195), (5, 92.5, 106.5, 1_215),
+        (1, 29.5, 43.5, 1_195), (5, 77.5, 91.5, 1_215),
     ]
 
     private static let cycles = 200
