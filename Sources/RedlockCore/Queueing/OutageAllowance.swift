@@ -14,6 +14,10 @@
 /// Requests stop waiting for a node once it has been down for ``Policy/outageWindow``. Otherwise they would pile up
 /// during a long outage.
 struct OutageAllowance: Sendable {
+    /// How much earlier a quarantine may have begun, and still count as after the client's start. Of two programs that
+    /// start together, as under cron, one is always a little later.
+    static let simultaneousStart = Nanoseconds.milliseconds(500)
+
     /// The actual or expected end of the latest outage.
     private(set) var end = Instant.distantPast
     /// The total time by which the request's deadline has been extended.

@@ -255,7 +255,8 @@ extension LockSession {
         var allowance = policy.quorumWait
         if let start = effects.nodes.quarantineStart(lastingBeyond: requestedAt, policy: policy) {
             let isFirstToNotice =
-                outageAllowance.isFirstRequest && effects.nodes.startingSince ?? .distantFuture <= start
+                outageAllowance.isFirstRequest
+                && effects.nodes.startingSince.map { $0 <= start + OutageAllowance.simultaneousStart } == true
             let waitsForEnd = request.waitsOutQuarantine || isFirstToNotice
             allowance = allowance + (waitsForEnd ? policy.quarantine.full : policy.reaction)
         }

@@ -123,13 +123,15 @@ struct QuarantineTests {
         }
     }
 
-    @Test("A client that starts during a quarantine keeps the limit of its request")
-    func startInQuarantine() {
+    @Test(
+        "A client that starts during a quarantine keeps the limit of its request, unless that has only just begun",
+        arguments: [(400, nil), (600, .unavailable)] as [(Int, Refusal.Reason?)])
+    func startInQuarantine(age milliseconds: Int, reason: Refusal.Reason?) {
         Self.play { script in
-            script[server: 0] = Script.Server(name: "b", marker: "b 2 lost-data 1699999999000")
+            script[server: 0] = Script.Server(name: "b", marker: "b 2 lost-data \(1_700_000_001_000 - milliseconds)")
             let lock = script.acquire(wait: .seconds(2))
             script.run(for: .seconds(2))
-            #expect(script.refusal(of: lock)?.reason == .unavailable)
+            #expect(script.refusal(of: lock)?.reason == reason)
         }
     }
 
