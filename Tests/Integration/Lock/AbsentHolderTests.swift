@@ -1,5 +1,6 @@
 import Redlock
 import RedlockAdmin
+import RedlockCore
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -71,6 +72,10 @@ struct AbsentHolderTests {
         #expect(error?.description.contains("s of quarantine left") == true)
         await redlock.shutdown()
 
+        // Backdate the quarantine, because a program that starts together with it would wait for its end.
+        var marker = try #require(cluster.values(of: DataLossMarker.name)[0].flatMap(DataLossMarker.init))
+        marker.noticedAt = marker.noticedAt - .seconds(2)
+        cluster.onAll("SET", DataLossMarker.name, marker.description)
         let deployed = try Redlock.withQuarantine(cluster.urls).redlock
         let refusal = await #expect(throws: RedlockError.self) { try await deployed.acquire("a", waitingUpTo: .zero) }
         #expect(refusal?.retryAfter ?? .zero > .seconds(86_000))
