@@ -80,6 +80,12 @@ final class JobControl {
         if hasStopped || !wantsTerminal { try? descendants.signal(SIGCONT, to: .all) }
     }
 
+    /// Whether all descendants are suspended, or the watchdog has confirmed that none is left.
+    private var hasSettled: Bool {
+        let living = descendants.members().filter { !$0.hasEnded }
+        return living.isEmpty ? descendants.remains == .nothing : living.allSatisfy(\.isStopped)
+    }
+
     /// Suspends the command and all descendants, or stops them if the lock is lost. Returns true only if they were
     /// suspended.
     private func suspendDescendants() -> Bool {
@@ -90,9 +96,7 @@ final class JobControl {
             // This loop blocks the main thread, which normally handles a lost lock. So the loop checks the lease
             // itself.
             let deadline = ContinuousClock.now + Self.stopTime
-            while .now < deadline, !stopIfLockIsLost(),
-                descendants.members().contains(where: { !$0.isStopped && !$0.hasEnded })
-            { usleep(5_000) }
+            while .now < deadline, !stopIfLockIsLost(), !hasSettled { usleep(5_000) }
             guard descendants.remains != .nothing, !stopIfLockIsLost() else { return false }
             try descendants.signal(SIGSTOP, to: .all)
             return true
