@@ -121,6 +121,16 @@ struct DescendantTests {
         try await cluster.expect("$RUN --once 2026-12-01 r -- true", exits: 77)
     }
 
+    @Test("A run also finishes if the watchdog is late to notice that end")
+    func lateWatchdog() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let worker =
+            #"trap "kill -STOP $PPID; echo $PPID; exit" TSTP; while kill -0 $$; do sleep 0.01; done; "#
+            + "kill -TSTP $PPID; while :; do :; done"
+        try await cluster.expect(
+            "exec 3> >(read id; sleep 0.05; kill -CONT $id); set -m; $RUN r -- sh -c '(\(worker)) &' >&3 & wait $!")
+    }
+
     @Test("The command of an inner run can read from the terminal")
     func nestedPrompt() async throws {
         let cluster = try await startCluster(nodes: 1)
