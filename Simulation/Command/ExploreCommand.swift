@@ -38,7 +38,7 @@ enum ExploreCommand {
             )
             if total.isCut { exitCode = .inconclusive }
         }
-        Console.say("No bug found. Not covered: more deviations, clocks, adoption, other kinds of locks, other stores")
+        Console.say("No bug found. Not covered: more deviations, clocks, tickets, other kinds of locks, other stores")
         return exitCode
     }
 

@@ -328,6 +328,11 @@ extension Redlock {
     ) async throws -> Held {
         let ttl = ttl ?? configuration.ttl
         let details = try makeRequest(for: resource, kind: kind, ttl: ttl, until: deadline, renewal: renewal)
+        guard details.minimumHold != nil else { return try await acquire(resource, as: details) }
+        return try await acquire(holding: details) { try await acquire(resource, as: details) }
+    }
+
+    private func acquire<Held: Lease>(_ resource: Resource, as details: AcquireRequest) async throws -> Held {
         let driver = try driver(for: details, of: resource)
         try WaitScope.check()
         let request = LockRequest()
@@ -335,17 +340,13 @@ extension Redlock {
         await WaitScope.suspend(on: driver.time, interrupt: { request.cancel(at: driver) }) { request.suspend($0) }
         let lease: Held
         do {
-            lease = try request.takeLease(
-                Held.self, of: resource, ttl: Nanoseconds(ttl), from: self, driver: driver)
+            lease = try request.takeLease(Held.self, of: resource, ttl: details.ttl, from: self, driver: driver)
         } catch {
             guard error.code == .cancelled else { throw error }
             try WaitScope.check()
             throw CancellationError()
         }
-        do {
-            try WaitScope.check()
-            if let hold = details.minimumHold { try await lease.storeMinimumHold(of: hold) }
-        } catch {
+        do { try WaitScope.check() } catch {
             await lease.release()
             throw error
         }

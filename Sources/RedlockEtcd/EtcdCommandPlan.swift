@@ -9,7 +9,7 @@ struct EtcdCommandPlan: Sendable {
         case answer(Answer)
         /// The outcome depends on the remaining TTL of this etcd lease, which needs a separate request.
         case ask(lease: Int64, @Sendable (_ seconds: Int64) -> Outcome)
-        /// The transaction changed nothing. The associated plan must run instead.
+        /// The transaction has not decided the answer. The associated plan must run next.
         case instead(EtcdCommandPlan)
     }
 
@@ -135,7 +135,18 @@ extension EtcdCommandPlan {
                 return Self.answer(toRaise: response)
             }
         case .extend(let milliseconds):
-            self.init(extending: key, ownerID: ownerID, seconds: Self.seconds(milliseconds), holding: holding)
+            let extend = Self(extending: key, ownerID: ownerID, seconds: Self.seconds(milliseconds), holding: holding)
+            guard let ticket = command.ticket else {
+                self = extend
+                return
+            }
+            self.init(passing: key, from: ticket, to: ownerID, label: label, then: .instead(extend)) {
+                .refused(owner: $0 ?? .anonymous)
+            }
+        case .release(.ticket):
+            self.init(passing: key, from: ownerID, to: command.ticket!, label: label, then: .answer(.granted)) { _ in
+                .refused()
+            }
         case .repair(let milliseconds):
             self.init(
                 repairing: key, ownerID: ownerID, value: value, seconds: Self.seconds(milliseconds), holding: holding)
@@ -158,6 +169,27 @@ extension EtcdCommandPlan {
             } answer: {
                 $0.succeeded ? .granted : $0.responses.first?.pair == nil ? .missing : .refused()
             }
+        }
+    }
+
+    /// Creates a plan that passes the key from a ticket to its adopter, or back.
+    ///
+    /// - Parameters:
+    ///   - next: What follows if the key has the new owner ID afterwards.
+    ///   - refusal: The answer if the key has this other owner.
+    private init(
+        passing key: [UInt8], from old: OwnerID, to new: OwnerID, label: String, then next: Outcome,
+        refusal: @escaping @Sendable (OwnerID?) -> Answer
+    ) {
+        let storeKey = EtcdKeys.lock(key)
+        let request = EtcdRequest.transaction(
+            if: Self.isHeld(storeKey, by: old),
+            success: [EtcdRequest.replaceValue(of: storeKey, by: [UInt8]("\(new) \(label)".utf8))],
+            else: [EtcdRequest.range(storeKey)])
+        self.init(key: key, request: { _ in request }) { result, _ in
+            if result.succeeded { return next }
+            guard let pair = result.responses.first?.pair else { return .answer(.missing) }
+            return pair.ownerID == new ? next : .answer(refusal(pair.ownerID))
         }
     }
 

@@ -57,6 +57,11 @@ enum EtcdRequest {
         ])
     }
 
+    /// Returns a request that replaces the value of a key, and leaves it attached to its etcd lease.
+    static func replaceValue(of key: [UInt8], by value: [UInt8]) -> JSON {
+        .record(["request_put": .record(["key": encoded(key), "value": encoded(value), "ignore_lease": true])])
+    }
+
     static func range(_ key: [UInt8]) -> JSON { .record(["request_range": .record(["key": encoded(key)])]) }
 
     /// Returns a request that reads a key at revision 1. The request fails if the cluster has ever compacted its

@@ -74,7 +74,7 @@ package struct JobMachine: Sendable {
     package var nodeRequest: AdminRequest {
         var request: AdminRequest =
             switch state {
-            case .reading: RecordReading.request(for: [jobKey, runKey])
+            case .reading: ClockError.request(reading: [jobKey, runKey], for: self.request.run)
             case .writingBack(let reading): .send(reading.writeBacks)
             case .writing(let commands, _): .send(commands)
             }
@@ -92,6 +92,9 @@ package struct JobMachine: Sendable {
         case .reading:
             let reading = RecordReading(of: [jobKey, runKey], from: answers)
             if let retry = retry(unlessQuorum: reading.votes) { return retry }
+            if let error = ClockError(from: answers, quorum: quorum, at: grantedAt) {
+                return .decline(.wrongClock(error))
+            }
             state = .writingBack(reading)
             return reading.writeBacks.isEmpty ? decide(from: reading) : .askNodes
         case .writingBack(let reading):
@@ -153,7 +156,7 @@ package struct JobMachine: Sendable {
         case .tooLate:
             record.pendingFrom = record.pendingFrom ?? times.last
             skipped = record.skipRuns(before: times.next)
-        case .done, .backingOff, .gaveUp, .otherTimeZone: break
+        case .done, .backingOff, .gaveUp, .otherTimeZone, .wrongClock: break
         }
     }
 

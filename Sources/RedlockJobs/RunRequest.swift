@@ -1,9 +1,8 @@
 /// A process's request to perform a run, with the rules that decide whether an attempt is due. Times are in
 /// milliseconds.
 package struct RunRequest: Sendable {
-    /// The largest tolerated difference between the wall clocks of two processes, in milliseconds. Beyond this limit,
-    /// one process may repeat a run that the other has completed.
-    package static let longestClockDifference: Int64 = 3_600_000
+    /// The largest difference between the wall clocks of two processes that run a schedule, in milliseconds.
+    package static let longestClockDifference = 2 * ClockError.tolerance
     /// The cap on the backoff between attempts, in milliseconds. A Kubernetes Job has the same cap.
     package static let longestDelay: Int64 = 360_000
     /// The default number of attempts for a scheduled run: the first attempt and six retries, as in a Kubernetes Job.
@@ -63,6 +62,8 @@ package struct RunRequest: Sendable {
         case notPending
         /// The job's latest run was scheduled in another time zone, so the two processes would each run the job.
         case otherTimeZone(Run)
+        /// This process cannot tell which run is due.
+        case wrongClock(ClockError)
     }
 
     /// The TTL of the run's key; nil for no expiry. For a scheduled run, the TTL is at least the time between this run

@@ -14,6 +14,9 @@ extension StoredKeys {
         guard loadScript(of: command) else { return (Self.unknownScript, .nothing) }
         for resource in resources { dropExpired(resource, at: reading) }
         let wall = Self.wall(reading)
+        if let ticket = command.ticket {
+            return execute(command, ofAdopterOf: ticket, resource: resources[0], origin: origin, at: wall)
+        }
         let isForeign = resources.contains { held($0)?.isLock(of: command.ownerID) == false }
         let isGone = resources.contains { held($0) == nil }
         func entry(_ milliseconds: Int64) -> Entry {
@@ -44,8 +47,27 @@ extension StoredKeys {
             if isGone || isForeign { return (isGone ? .missing : .refused(), .nothing) }
             set(entry(milliseconds), resources: resources)
             return (.granted, .left)
-        case nil: preconditionFailure("\(command.operation) changes no lock")
+        case .release(.ticket), nil: preconditionFailure("\(command.operation) is no command for this key")
         }
+    }
+
+    /// Gives the ticket's key to the adopter and extends it, or hands the key back.
+    private mutating func execute(
+        _ command: Command, ofAdopterOf ticket: OwnerID, resource: Int, origin: Origin, at wall: Int64
+    ) -> (answer: Answer, effect: Effect) {
+        guard let current = held(resource) else { return (.missing, .nothing) }
+        guard current.isLock(of: ticket) || current.isLock(of: command.ownerID) else {
+            return (.refused(owner: command.isRelease ? .anonymous : current.owner), .nothing)
+        }
+        var entry = Entry(ownerID: ticket, expiresAt: current.expiresAt, origin: origin)
+        if case .extend(let milliseconds) = command.verb {
+            entry.ownerID = command.ownerID
+            entry.expiresAt = max(current.expiresAt, wall + milliseconds)
+        }
+        guard entry.ownerID != current.ownerID else { return prolong(entry, resources: [resource]) }
+        if let error = memoryError { return (.error(error), .nothing) }
+        set(entry, resources: [resource])
+        return (.granted, .passedOn(from: current))
     }
 
     private mutating func release(_ command: Command, resources: [Int], at wall: Int64) -> (

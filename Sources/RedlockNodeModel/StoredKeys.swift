@@ -66,6 +66,8 @@ package struct StoredKeys: Sendable {
         case set(over: Entry?)
         case raised(Entry)
         case deleted(Entry)
+        /// The key has passed from a ticket to its adopter, or back.
+        case passedOn(from: Entry)
         /// A release removed one reader or one holder of a semaphore permit.
         case freed
         /// The lock was released, but its key stays until the minimum hold time is over.
@@ -307,7 +309,7 @@ extension StoredKeys {
         let kind: Script.Kind
         switch command.verb {
         case .acquire(_, let form) where form != .plain: kind = .acquire
-        case .extend: kind = .extend
+        case .extend where command.ticket == nil: kind = .extend
         case .repair where isShared: kind = .extend
         case .raise: kind = .raise
         case .release(.nothing): kind = .release

@@ -17,6 +17,10 @@ extension Answer {
         case (.extend, .integer(0)), (.raise, .integer(0)), (.release, .integer(0)): self = .missing
         case (.extend, .integer(-1)), (.repair, .integer(-1)), (.raise, .integer(-1)), (.release(.lock), .integer(-1)):
             self = .refused()
+        case (.release(.ticket), .list): self = .refused()
+        case (.extend, .list(let parts)) where parts.count == 1:
+            let owner: OwnerID? = if case .text(let text) = parts[0] { OwnerID(text.utf8) } else { nil }
+            self = .refused(owner: owner ?? .anonymous)
         default: self = .failed(NodeError(reply))
         }
     }

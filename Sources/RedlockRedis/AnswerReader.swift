@@ -32,6 +32,7 @@ struct AnswerReader {
     /// writes. For example, a proxy may reject a script whose keys are on different backend servers.
     private(set) var takesBatches = true
     var markerCheck: MarkerCheck?
+    var logSync: LogSync?
 
     /// Records the reads of the ``MarkerCheck`` as pending, if lock commands were sent since the last ones. Returns
     /// how many the caller must now send: none, that of the marker, or that of the evictions too.
@@ -105,7 +106,8 @@ struct AnswerReader {
         case .ask(let question):
             gathered.append(reply)
             guard gathered.count == question.replies else { return }
-            let answer = Answer(gathered, to: question)
+            var answer = Answer(gathered, to: question)
+            if question == .persistence, let logSync { answer = logSync.complete(answer, from: gathered) }
             if case .identity(let handshake) = answer {
                 try markerCheck?.compare(probe: gathered, showing: handshake, passingTo: &answers)
             }

@@ -70,7 +70,12 @@ package struct CommandFormatter {
             add(Script.leave, keys: names, for: command)
             add(command.ownerID)
             add(String(milliseconds))
+        case .release(.ticket):
+            addPass(of: command, from: command.ownerID, to: command.ticket!, milliseconds: 0)
         case .extend(let milliseconds):
+            if let ticket = command.ticket {
+                return addPass(of: command, from: ticket, to: command.ownerID, milliseconds: milliseconds)
+            }
             add(Script.extend, keys: names, for: command)
             addExtension(of: command, by: milliseconds)
         case .repair(let milliseconds):
@@ -82,6 +87,13 @@ package struct CommandFormatter {
             add(command.ownerID)
             add(String(token))
         }
+    }
+
+    private mutating func addPass(of command: Command, from old: OwnerID, to new: OwnerID, milliseconds: Int64) {
+        add(Script.pass, keys: [command.key], for: command)
+        add(new, label: label)
+        add(old)
+        add(String(milliseconds))
     }
 
     private mutating func addShared(_ verb: Verb, of command: Command) {

@@ -34,9 +34,11 @@ extension ServerInfo.Durability {
         guard info.evictionPolicy == nil, info["maxmemory_policy"] != nil else {
             return "`maxmemory-policy` is not `noeviction`"
         }
-        guard ServerInfo.Persistence(info, settings: settings).diskSync == .everyWrite,
-            info["aof_last_bgrewrite_status"] == "ok"
-        else { return "the append-only file is incomplete, or could not be written" }
+        // A log that was switched on at run time has the keys only after its first rewrite.
+        let isIncomplete = info.isRewritingLog && info["aof_last_rewrite_time_sec"] == "-1"
+        guard !isIncomplete, info["aof_last_write_status"] != "err", info["aof_last_bgrewrite_status"] == "ok" else {
+            return "the append-only file is incomplete, or could not be written"
+        }
         return nil
     }
 }

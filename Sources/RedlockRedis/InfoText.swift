@@ -42,6 +42,9 @@ package struct InfoText {
         self["maxmemory_policy"] == "noeviction" || self["maxmemory"] == "0" ? nil : self["maxmemory_policy"]
     }
 
+    /// Whether a rewrite of the append-only file is running or due.
+    var isRewritingLog: Bool { self["aof_rewrite_in_progress"] == "1" || self["aof_rewrite_scheduled"] == "1" }
+
     /// The fields of each replica that is `online`, such as `lag=0`; nil if the server does not list its replicas.
     var onlineReplicas: [[Substring]]? {
         guard let count = self["connected_slaves"].flatMap({ UInt8($0) }) else { return nil }
@@ -49,4 +52,9 @@ package struct InfoText {
             $0.contains("state=online")
         }
     }
+}
+
+extension [Substring] {
+    /// The offset among the fields of a replica; nil on Dragonfly, which reports none.
+    var replicaOffset: Int64? { first { $0.hasPrefix("offset=") }.flatMap { Int64($0.dropFirst("offset=".count)) } }
 }

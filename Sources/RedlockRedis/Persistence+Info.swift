@@ -6,32 +6,44 @@ extension ServerInfo.Persistence {
         ["INFO", "persistence"], ["CONFIG", "GET", "appendfsync"], ["CONFIG", "GET", "no-appendfsync-on-rewrite"],
     ]
 
-    /// Reads the state of the append-only file and of the replicas.
+    /// Reads the state of the append-only file and of the replicas. ``LogSync`` gives a better answer where it can.
     ///
-    /// - Parameter settings: The names and values from `CONFIG GET`. Many servers deny that command, and are then taken
-    ///   to have the default, `appendfsync everysec`.
-    init(_ info: InfoText, settings: [Reply]) {
-        self.init(Self.diskSync(info, settings: settings))
+    /// - Parameter replies: The replies to a probe, followed by those to ``commands``.
+    init(_ info: InfoText, replies: [Reply]) {
+        self.init(Self.diskSync(info, replies: replies))
         writtenOffset = info["master_repl_offset"].flatMap { Int64($0) } ?? 0
-        for fields in info.onlineReplicas ?? [] {
-            let offset = fields.first { $0.hasPrefix("offset=") }.flatMap { Int64($0.dropFirst("offset=".count)) }
-            replicatedOffset = min(replicatedOffset, offset ?? -1)
-        }
+        let offsets = (info.onlineReplicas ?? []).map(\.replicaOffset)
+        replicatedOffset = offsets.contains(nil) ? nil : offsets.compactMap { $0 }.min() ?? .max
     }
 
-    private static func diskSync(_ info: InfoText, settings: [Reply]) -> DiskSync {
-        let fsync = ServerInfoReader.setting("appendfsync", words: settings)
-        guard info["aof_enabled"] == "1", fsync != "no" else { return .never }
-        let isRewriting = info["aof_rewrite_in_progress"] == "1"
-        // A log that was switched on at run time has the keys only after its first rewrite.
-        let isIncomplete =
-            (isRewriting || info["aof_rewrite_scheduled"] == "1") && info["aof_last_rewrite_time_sec"] == "-1"
+    /// Returns why the server syncs no log, and what helps; nil if it may sync one.
+    static func lackOfLog(_ info: InfoText, replies: [Reply]) -> String? {
+        let fsync = ServerInfoReader.setting("appendfsync", words: replies.settings)
+        guard info["aof_enabled"] != "1" else {
+            return fsync == "no" ? "the server never syncs its log to disk; set `appendfsync everysec`" : nil
+        }
+        // An ACL only hides the setting. ElastiCache and Dragonfly do not have it.
+        let isHidden = if case .error(let text) = replies.last { text.hasPrefix("NOPERM") } else { false }
+        let advice = fsync != nil || isHidden ? "set `appendonly yes`" : "it shows no setting for that"
+        return "the server does not write every change to disk; \(advice)"
+    }
+
+    private static func diskSync(_ info: InfoText, replies: [Reply]) -> DiskSync {
+        if let reason = lackOfLog(info, replies: replies) { return .never(reason) }
+        guard let fsync = ServerInfoReader.setting("appendfsync", words: replies.settings) else {
+            return .never(
+                "the server does not say what is on disk; allow `CONFIG GET`, or `WAITAOF` on Redis 7.2 or later")
+        }
+        // A log that was switched on at run time has no keys until a rewrite ends, and INFO does not tell that rewrite
+        // from a regular one.
+        guard !info.isRewritingLog else { return .pending("the server is rewriting its log") }
         let isPaused =
-            (isRewriting || info["rdb_bgsave_in_progress"] == "1")
-            && ServerInfoReader.setting("no-appendfsync-on-rewrite", words: settings) == "yes"
-        guard !isIncomplete, !isPaused, info["aof_last_write_status"] != "err" else { return .pending }
-        if fsync == "always" { return .everyWrite }
-        return info["aof_pending_bio_fsync"] ?? "0" == "0" ? .everySecond : .pending
+            info["rdb_bgsave_in_progress"] == "1"
+            && ServerInfoReader.setting("no-appendfsync-on-rewrite", words: replies.settings) == "yes"
+        guard !isPaused, info["aof_last_write_status"] != "err" else { return .pending("the log is not being synced") }
+        // With I/O threads, Redis 8.2 and later reply while the change is still in this buffer.
+        if fsync == "always", info["aof_buffer_length"] ?? "0" == "0" { return .everyWrite }
+        return info["aof_pending_bio_fsync"] ?? "0" == "0" ? .everySecond : .pending("the key is not on disk yet")
     }
 }
 

@@ -62,6 +62,7 @@ final class RedisServerConnection {
             markerReads = [formatter.format(["GET"].words + [keys.marker]), formatter.format(ServerInfoReader.stats)]
         }
         socket = RedisSocket(to: address, by: connectors, order: order)
+        answerReader.logSync = LogSync(to: address, markerKey: keys.marker, by: connectors, order: order)
         if keys.isOnCluster, let addressOfMember {
             redirects = Redirects(from: socket, at: address.endpoint, by: connectors, addressOfMember: addressOfMember)
         } else {
@@ -92,6 +93,7 @@ final class RedisServerConnection {
     /// - Parameter discardUnsent: Whether to discard bytes that have not left this machine, so that they never arrive.
     func close(discardUnsent: Bool) {
         redirects?.close(discardUnsent: discardUnsent)
+        answerReader.logSync?.close()
         socket.close(discardUnsent: discardUnsent)
     }
 
@@ -121,6 +123,7 @@ final class RedisServerConnection {
     func signInAgain(with credentials: Secret) {
         var address = address
         address.use(credentials)
+        answerReader.logSync?.address = address
         guard isOpen, let words = address.signIn, answerReader.skipNextExpected() else { return }
         write(formatter.format(words))
         flush()
@@ -247,6 +250,7 @@ extension RedisServerConnection {
 
     private func handleEnd(_ reason: String, _ kind: Outage) {
         redirects?.close(discardUnsent: true)
+        answerReader.logSync?.close()
         guard let opening, socket.wasOpen, kind == .unreachable else {
             return handler(.closed(reason: reason, kind: kind))
         }

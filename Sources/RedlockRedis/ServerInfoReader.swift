@@ -73,7 +73,7 @@ package enum ServerInfoReader {
         serverInfo.evictionPolicy = info.evictionPolicy.map { InfoText.printable($0) }
         serverInfo.evictions = info["evicted_keys"].flatMap { Int64($0) }
         if replies.count == Question.persistence.replies {
-            serverInfo.persistence = ServerInfo.Persistence(info, settings: replies.settings)
+            serverInfo.persistence = ServerInfo.Persistence(info, replies: replies)
         } else if replies.count == probeReplies + ServerInfo.Durability.commands.count {
             serverInfo.durability = ServerInfo.Durability(replies)
         }
@@ -154,10 +154,10 @@ extension ServerInfoReader {
     /// `lagging` otherwise.
     ///
     /// A replica behind a network partition stays `online` while its lag grows. A promoted replica leaves the list at
-    /// once.
+    /// once. Dragonfly's `lag` counts records instead of seconds, so it says nothing.
     private static func replicas(_ info: InfoText) -> ServerInfo.Replicas? {
         guard let online = info.onlineReplicas else { return nil }
-        let following = online.count { $0.contains("lag=0") || $0.contains("lag=1") }
+        let following = online.count { $0.replicaOffset == nil || $0.contains("lag=0") || $0.contains("lag=1") }
         return ServerInfo.Replicas(following: following, lagging: online.count - following)
     }
 

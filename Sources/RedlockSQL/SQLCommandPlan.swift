@@ -51,7 +51,14 @@ extension SQLCommandPlan {
             self.init(statements: [.replaceMarker(text, insteadOf: old ?? "")]) {
                 $0[0].changed > 0 ? .granted : .refused()
             }
-        case .ask(.identity), .ask(.persistence): self = .serverInfo
+        case .ask(.identity): self = .serverInfo
+        case .ask(.persistence):
+            self.init(statements: [.serverInfo, .standbys]) { results in
+                let handshake = Handshake(serverInfo: results[0].row)
+                guard case .server(var info) = handshake else { return .identity(handshake) }
+                info.persistence?.readStandbys(results[1])
+                return .identity(.server(info))
+            }
         case .ask(.key): self.init(reading: command.key)
         }
     }
@@ -83,12 +90,12 @@ extension SQLCommandPlan {
                 return results[0].changed > 0 ? .granted : .tooLow(state.counter)
             }
         case .extend(let milliseconds):
-            self.init(extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [], ifAbsent: .missing)
+            let pass = command.ticket.map { [SQLStatement.pass(key: key, ownerID: $0, to: ownerID, label: label)] }
+            self.init(extending: command, by: milliseconds, after: pass ?? [])
         case .repair(let milliseconds):
             let acquire = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
-            self.init(
-                extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [acquire], ifAbsent: .refused())
+            self.init(extending: command, by: milliseconds, after: [acquire])
         case .release(.nothing):
             // A foreign release (`redlock break` or a `LeaseTicket`) can race with the holder's renewal. Until the
             // renewal commits, the key may look expired, and `free` skips expired keys. So also run `clear`, which
@@ -96,6 +103,11 @@ extension SQLCommandPlan {
             let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
             self.init(key, statements: [.free(key: key, ownerID: ownerID)] + last) {
                 $0[0].changed > 0 ? .released : .missing
+            }
+        case .release(.ticket):
+            let ticket = command.ticket!
+            self.init(key, statements: [.pass(key: key, ownerID: ownerID, to: ticket, label: label), state]) {
+                KeyState($0[1]).map { $0.owner == ticket ? .granted : .refused() } ?? .missing
             }
         case .release(.lock(let milliseconds)):
             self.init(key, statements: [.shorten(key: key, ownerID: ownerID, milliseconds: milliseconds), state]) {
@@ -135,16 +147,17 @@ extension SQLCommandPlan {
     /// Another process may be renewing the same lease. Until that renewal commits, the key may look expired, and our
     /// update changes nothing. So the plan retries if the key has our owner ID but was not extended.
     ///
-    /// - Parameter absent: The reply if the key does not exist.
-    private init(
-        extending key: [UInt8], ownerID: OwnerID, milliseconds: Int64, after first: [SQLStatement],
-        ifAbsent absent: Answer
-    ) {
-        let extend = SQLStatement.extend(key: key, ownerID: ownerID, milliseconds: milliseconds)
+    /// - Parameter first: The statement that gives the key our owner ID, for a repair or an adopter.
+    private init(extending command: Command, by milliseconds: Int64, after first: [SQLStatement]) {
+        let key = command.key
+        let extend = SQLStatement.extend(key: key, ownerID: command.ownerID, milliseconds: milliseconds)
         let answer: @Sendable ([SQLResult]) -> Answer? = { results in
-            guard let state = KeyState(results[first.count + 1]) else { return absent }
-            guard state.owner == ownerID else { return .refused() }
-            if results.prefix(first.count).contains(where: \.isTaken) { return .repaired }
+            guard let state = KeyState(results[first.count + 1]) else { return command.setsKey ? .refused() : .missing }
+            guard state.owner != command.ticket else { return nil }
+            guard state.owner == command.ownerID else {
+                return .refused(owner: command.ticket == nil ? .anonymous : state.owner)
+            }
+            if command.setsKey, results[0].isTaken { return .repaired }
             // The renewal has also succeeded if the key already lasts longer than requested. In that case, MariaDB
             // reports zero changed rows.
             return results[first.count].changed > 0 || state.milliseconds > milliseconds ? .granted : nil
@@ -152,12 +165,7 @@ extension SQLCommandPlan {
         self.init(key, statements: first + [extend, .state(key: key)]) {
             answer($0) ?? .failed(.other, "another process was extending the key")
         }
-        followUp = {
-            answer($0) == nil
-                ? SQLCommandPlan(
-                    extending: key, ownerID: ownerID, milliseconds: milliseconds, after: first, ifAbsent: absent)
-                : nil
-        }
+        followUp = { answer($0) == nil ? SQLCommandPlan(extending: command, by: milliseconds, after: first) : nil }
     }
 
     private init(reading key: [UInt8]) {

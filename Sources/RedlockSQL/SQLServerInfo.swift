@@ -9,7 +9,7 @@ extension Handshake {
     /// 3. the table's format version (the column `owner` of the version row);
     /// 4. the ``DataLossMarker`` (the column `holder` of the version row); empty in a new table;
     /// 5. the server's clock, in microseconds since 1970;
-    /// 6. whether every commit is written to disk before it is acknowledged;
+    /// 6. the setting that the server needs to keep every commit through a crash; null if it has them all;
     /// 7. the identity of the server and its table, which survives a restart. A replica's identity differs, even after
     ///    promotion;
     /// 8. the identity of the server process;
@@ -25,7 +25,7 @@ extension Handshake {
             self = .unfit(reason)
             return
         }
-        let isDurable = row[5] == "1"
+        let isDurable = row[5] == nil
         let cluster = row[8]
         let incarnation = cluster ?? (isDurable ? server : server + process)
         var serverInfo = ServerInfo(
@@ -33,7 +33,8 @@ extension Handshake {
             clock: Answer.clock(microseconds: row[4].flatMap { Int64($0) }).wallClock,
             marker: row[3] == "" ? nil : row[3])
         serverInfo.isReplica = row[1] == "1"
-        serverInfo.persistence = .init(isDurable ? .everyWrite : .never)
+        let advice = row[5].map { "the server can lose commits in a crash; set `\($0.excerpt())` if it allows that" }
+        serverInfo.persistence = .init(advice.map { .never($0) } ?? .everyWrite)
         if !isDurable { serverInfo.remarks = [Self.notDurable] }
         if holdsCommits { serverInfo.remarks.append(SQLServer.standbyMissing) }
         self = .server(serverInfo)
@@ -49,4 +50,14 @@ extension Handshake {
         seen: "the server can lose commits in a crash",
         risk: "After each restart, new locks wait until the quarantine ends.",
         change: "Check the settings listed under Durability in docs/stores.md.")
+}
+
+extension ServerInfo.Persistence {
+    /// Adds the result of ``SQLStatement/standbys``: the end of the log, and the position of the slowest standby. There
+    /// is no row if this user can read no standby's position.
+    mutating func readStandbys(_ result: SQLResult) {
+        guard let end = result[0], let slowest = result[1] else { return }
+        writtenOffset = end
+        replicatedOffset = slowest
+    }
 }

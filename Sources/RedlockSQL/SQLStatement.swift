@@ -12,6 +12,8 @@ enum SQLStatement: Hashable, Sendable {
     case extend(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
     /// Sets the key's expiry to `milliseconds` from now if the key has this owner ID. Reports a changed row on success.
     case shorten(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
+    /// Gives the key another owner ID and label if it has this owner ID. Keeps the expiry.
+    case pass(key: [UInt8], ownerID: OwnerID, to: OwnerID, label: String)
     /// Raises the fencing counter to `token` if the key has this owner ID and the counter is lower. Reports a changed
     /// row on success.
     case raise(key: [UInt8], ownerID: OwnerID, token: Int64)
@@ -38,6 +40,8 @@ enum SQLStatement: Hashable, Sendable {
     case clock
     /// Reads the server info, from which a ``Handshake`` is built.
     case serverInfo
+    /// Reads how far the standbys have got; see ``ServerInfo/Persistence/readStandbys(_:)``.
+    case standbys
     /// Returns 1 if a commit of this user has waited for a synchronous standby for 3 s or more.
     case heldCommits
     /// Replaces the data-loss marker in the table's version row, if the stored marker still equals `insteadOf`.

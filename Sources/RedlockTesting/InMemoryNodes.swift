@@ -454,7 +454,7 @@ extension InMemoryNodes.Node {
         let name = "memory-\(index + 1)"
         let clock = Nanoseconds(now.wall + clockLead)
         var info = ServerInfo(name: name, incarnation: "\(run)", clock: clock, marker: stored.marker)
-        info.persistence = .init(nodes.keepsKeys ? .everyWrite : .never)
+        info.persistence = .init(nodes.keepsKeys ? .everyWrite : .never("the node loses its keys in a restart"))
         info.durability = nodes.isDurable ? .confirmed : nil
         return .server(info)
     }

@@ -40,6 +40,8 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
     case lossByMaximumHold
     case attemptsSpent
     case askedAgain
+    case adopted
+    case adoptedAgain
 
     package var words: String {
         switch self {
@@ -78,6 +80,8 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
         case .lossByMaximumHold: "a lease that reached its maximum hold time"
         case .attemptsSpent: "a refusal at the attempt limit"
         case .askedAgain: "a lease that ended before its body began, and was requested again"
+        case .adopted: "a ticket adopted"
+        case .adoptedAgain: "a ticket adopted after an earlier adopter's lease had ended"
         case .writeRefusedByCheck: "a holder that found its lease invalid before a write"
         case .fencingTokenRaised: "a fencing counter raised"
         case .counterExpired: "a fencing counter expired"
@@ -107,6 +111,7 @@ package struct Marks: Hashable, Sendable {
             case .lossByTaken: profile != .tolerated
             // A counter expires only after a minute, so only runs whose clocks leap ahead are sure to get there.
             case .counterExpired: profile == .fencing
+            case .adopted, .adoptedAgain: profile == .tickets
             default: true
             }
         }

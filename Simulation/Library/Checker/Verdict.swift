@@ -53,7 +53,8 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// A lock was granted again before its minimum hold had ended, or a holder left a minimum hold although its work
     /// never started.
     case minimumHold = "minimum-hold"
-    /// A run of a job started again after its success was stored, or after its last allowed attempt.
+    /// A run of a job started again after its success was stored, or after its last allowed attempt. Or it started on a
+    /// machine whose clock is hours wrong.
     case once
     /// A semaphore had more holders than permits.
     case permits

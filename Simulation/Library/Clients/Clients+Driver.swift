@@ -142,10 +142,13 @@ extension Clients {
 // MARK: - Attempts
 
 extension Clients {
-    /// The attempt of a command's owner ID; -1 for a command without one.
+    /// The attempt of a command's owner ID, or of the ticket to which it hands a key back; -1 for a command without one.
     private mutating func attempt(of command: Command, client: Int, timeline: inout Timeline) -> Int32 {
-        guard case .acquire(let milliseconds, _) = command.verb else {
-            return command.key.isEmpty ? -1 : attempts.number(of: command.ownerID) ?? -1
+        let milliseconds: Int64
+        switch command.verb {
+        case .acquire(let time, _): milliseconds = time
+        case .extend(let time) where command.ticket != nil: milliseconds = time
+        default: return command.key.isEmpty ? -1 : attempts.number(of: command.ticket ?? command.ownerID) ?? -1
         }
         if let number = attempts.number(of: command.ownerID) { return number }
         let number = attempts.add(command.ownerID)

@@ -166,6 +166,7 @@ extension Clients {
             workers[worker].phase = .gone
             workers[worker].writesPending = []
             workers[worker].session = nil
+            workers[worker].ticketRequest = nil
             workers[worker].step &+= 1
             workers[worker].requests &+= 1
         }

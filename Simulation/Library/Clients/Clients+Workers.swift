@@ -14,6 +14,8 @@ extension Clients {
         guard number == workers[worker].step, !processes[workers[worker].client].isDown else { return }
         if let load = options.load { return advance(worker, of: load, network: &network, timeline: &timeline) }
         switch workers[worker].phase {
+        case .thinking where workers[worker].ticketRequest != nil:
+            continueTicketRequest(worker, network: &network, timeline: &timeline)
         case .thinking: beginRequest(worker, network: &network, timeline: &timeline)
         case .held where workers[worker].isJob: stepJob(worker, network: &network, timeline: &timeline)
         case .held: work(worker, network: &network, timeline: &timeline)
@@ -29,12 +31,13 @@ extension Clients {
             return askAgain(worker, until: deadline, network: &network, timeline: &timeline)
         }
         let resource = Int(workers[worker].random.below(Int64(options.resources)))
+        if useTicket(worker, of: resource, network: &network, timeline: &timeline) { return }
         // Sometimes a shorter TTL than usual.
         let shorter = workers[worker].random.chance(perMille: 100)
         let client = workers[worker].client
         let usual = options.ttl(of: client)
         let ttl = shorter ? max(usual / 2, options.shortestRequest) : usual
-        let wait = workers[worker].random.below(options.wait + 1)
+        let wait = workers[worker].ticket == nil ? workers[worker].random.below(options.wait + 1) : 0
         let autoRenew = workers[worker].random.chance(perMille: options.autoRenewing)
         let cancels = workers[worker].random.chance(perMille: options.cancelled)
         let patience = 1 + workers[worker].random.below(options.nodeTimeout * 2)
@@ -117,7 +120,11 @@ extension Clients {
                     maximumAttempts: request.maximumAttempts, minimumHold: request.minimumHold, mode: request.mode,
                     names: names.reduce(0) { $0 | 1 << UInt32($1) }, wall: request.wallClock,
                     renews: request.autoRenew, delay: workers[worker].arrivedAt.map { timeline.now - $0 } ?? 0)))
-        feed(.acquire(session, asPassedOn(request)), to: client, network: &network, timeline: &timeline)
+        let adoption = workers[worker].ticket.map { Adoption($0, fencingToken: nil) }
+        feed(
+            adoption.map { .adopt(session, asPassedOn(request), $0) } ?? .acquire(session, asPassedOn(request)),
+            to: client,
+            network: &network, timeline: &timeline)
     }
 
     /// Chooses the resources for a worker's request to lock several resources together. In a scripted run, each worker
@@ -142,6 +149,7 @@ extension Clients {
         if workers[worker].hasBody, !workers[worker].hasBegun, options.bodies > 0 {
             guard mayBegin(worker, network: &network, timeline: &timeline) else { return }
         }
+        guard surveyHolds(worker, network: &network, timeline: &timeline) else { return }
         if options.use(of: workers[worker].resource) == .kept,
             !beginWork(worker, network: &network, timeline: &timeline)
         {
@@ -167,7 +175,9 @@ extension Clients {
         guard workers[worker].writesPending.isEmpty else {
             return plan(worker, in: Self.writeTime / 4, timeline: &timeline)
         }
-        release(worker, network: &network, timeline: &timeline)
+        if !detach(worker, network: &network, timeline: &timeline) {
+            release(worker, network: &network, timeline: &timeline)
+        }
     }
 
     /// Checks the lease before the body begins. If it is over, the worker releases it and asks again.
@@ -228,8 +238,8 @@ extension Clients {
     /// Delivers an answer to a caller, as `Driver.answer` does.
     mutating func answer(_ answer: CallerAnswer, client: Int, timeline: inout Timeline) {
         switch answer {
-        case .granted(let session, let grant, _):
-            handleGrant(session, grant: grant, client: client, timeline: &timeline)
+        case .granted(let session, let grant, let ownerID):
+            handleGrant(session, grant: grant, as: ownerID, client: client, timeline: &timeline)
         case .refused(let session, let refusal):
             handleRefusal(session, refusal: refusal, client: client, timeline: &timeline)
         case .extended(let session, let validUntil, let callers):
@@ -261,7 +271,7 @@ extension Clients {
             let end = Format.seconds(time(of: validUntil, client: client))
             traceAnswer(worker, "validity shortened to \(end)", timeline: &timeline)
         case .lost(let session, let loss): handleLoss(session, loss: loss, client: client, timeline: &timeline)
-        case .released(let session):
+        case .released(let session), .detached(let session, _):
             guard let worker = worker(of: session, client: client),
                 workers[worker].phase == .releasing || isOverAtShutdown(worker, at: timeline.now)
             else {
@@ -279,15 +289,18 @@ extension Clients {
                     .failure(.answers, "\(client: client) was told that its lock was gone, although nothing had failed")
                 )
             }
-        case .adminAnswered(let id, let answers): receive(answers, to: id, timeline: &timeline)
+        case .adminAnswered(let id, let answers):
+            receive(answers, to: id, timeline: &timeline)
+            receive(ticketAnswers: answers, to: id, timeline: &timeline)
+            receive(surveyAnswers: answers, to: id, timeline: &timeline)
         // A body that is asked to stop takes its time, and relies on its lease meanwhile.
         case .stepsDown, .minimumHoldNotKept: break
-        case .detached:
-            timeline.record(.failure(.answers, "\(client: client) was told of a detach that nobody asked for"))
         }
     }
 
-    private mutating func handleGrant(_ session: SessionID, grant: Grant, client: Int, timeline: inout Timeline) {
+    private mutating func handleGrant(
+        _ session: SessionID, grant: Grant, as ownerID: OwnerID, client: Int, timeline: inout Timeline
+    ) {
         guard let worker = worker(of: session, client: client), workers[worker].phase == .acquiring else {
             return timeline.record(
                 .failure(.answers, "\(client: client) was granted a lock that it was not waiting for"))
@@ -312,13 +325,15 @@ extension Clients {
                 caller: worker, resource: resource, attempt: attempt(of: worker), validUntil: grant.validUntil,
                 fencingToken: grant.fencingToken, attempts: grant.attempts))
         workers[worker].job = workers[worker].isJob ? job(of: worker, at: timeline.now) : nil
+        beginSurvey(worker, as: ownerID, at: timeline.now)
+        countAdoption(by: worker, timeline: &timeline)
         guard options.load == nil else { return plan(worker, in: 1, timeline: &timeline) }
         guard !options.scripted else { return }
         plan(worker, in: 1 + workers[worker].random.below(options.hold / 4 + 1), timeline: &timeline)
     }
 
     /// Whether all faults are over, and workers must get their locks again.
-    private func isHealed(at time: Int64) -> Bool {
+    func isHealed(at time: Int64) -> Bool {
         time >= schedule.healAt && time >= schedule.lastChange && !options.scripted
     }
 

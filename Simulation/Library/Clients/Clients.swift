@@ -6,6 +6,7 @@ internal import RedlockNodeModel
 ///
 /// - This file: the state of the processes, and the handling of their scheduled events.
 /// - `Clients+Workers.swift`: the workers' requests, and how workers handle the results.
+/// - `Clients+Tickets.swift`: workers that detach leases, and use their tickets.
 /// - `Clients+Load.swift`: workers that run a user-described workload.
 /// - `Clients+Writes.swift`: the lock holders' writes to the protected resource.
 /// - `Clients+Driver.swift`: passes inputs to an engine, carries out its directives, and sets its timer.
@@ -29,6 +30,8 @@ struct Clients {
     var directives: [Directive] = []
     /// The last directives of all engines.
     var recent = RecentDirectives()
+    /// The latest ticket of each resource.
+    var tickets: [Int: SimulatedTicket] = [:]
     var grantCount = 0
     var extensionCount: UInt64 = 0
     var adminRequestCount: UInt64 = 0

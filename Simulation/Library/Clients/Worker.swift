@@ -50,4 +50,13 @@ struct Worker: Sendable {
     var job: SimulatedJob?
     /// Whether it has begun the work of a job, or work that has a minimum hold.
     var hasWorked = false
+    /// The owner ID of the ticket that its request adopts.
+    var ticket: OwnerID?
+    /// The extension or release by a ticket that it continues in its next step.
+    var ticketRequest: TicketRequest?
+    var ticketRequestID: AdminRequestID?
+    /// The check of the nodes before work with a minimum hold, and the read for which it waits.
+    var survey: HoldSurvey?
+    var surveyRead: AdminRequestID?
+    var surveyVerdict: HoldSurvey.Verdict?
 }

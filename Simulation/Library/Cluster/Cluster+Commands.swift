@@ -135,6 +135,7 @@ extension Cluster {
         case .raised(let entry): return .raised(of: entry.attempt)
         case .counterRaised(let owner): return .counterRaised(owner: owner?.attempt)
         case .deleted(let entry): return .deleted(of: entry.attempt)
+        case .passedOn: return .none
         case .left: return .left
         case .freed: return .none
         }
@@ -201,9 +202,10 @@ extension Command {
         case .acquire(let milliseconds, .fenced(let token)): "SET NX PX \(milliseconds), fencing token \(token)"
         case .acquire(let milliseconds, .contended): "contend \(milliseconds)"
         case .raise(let token): "raise the fencing counter to \(token)"
-        case .extend(let milliseconds): "extend \(milliseconds)"
+        case .extend(let milliseconds): "\(ticket == nil ? "extend" : "adopt") \(milliseconds)"
         case .repair(let milliseconds): "repair \(milliseconds)"
         case .release(.nothing): "release"
+        case .release(.ticket): "hand back to the ticket"
         case .release(.lock(let milliseconds)): "release, and keep for \(milliseconds)"
         case nil: "read or write a record"
         }

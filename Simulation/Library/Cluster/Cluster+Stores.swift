@@ -40,7 +40,7 @@ extension Cluster {
         case .repair(let time): command.operation = .verb(.repair(milliseconds: time + overtime))
         case .release(.lock(let time)):
             command.operation = .verb(.release(keeping: .lock(milliseconds: time + overtime)))
-        case .raise, .release(.nothing), nil: break
+        case .raise, .release(.nothing), .release(.ticket), nil: break
         }
         return command
     }

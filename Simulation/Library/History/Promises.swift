@@ -132,7 +132,8 @@ extension RunState {
             update.promise.loss = byDeposed ? (.restart, now) : nil
             update.promise.isByDeposed = byDeposed
         }
-        if command.isAcquire {
+        // The attempt of an adoption consists of renewals.
+        if command.isAcquire || attempt.lease == nil {
             update.promise.standing =
                 byDeposed ? .trusted : standing(of: node, for: attempt.client, at: now)
         }

@@ -30,6 +30,7 @@ extension FaultSchedule {
         if profile == .modes { options.drawUses(seed) }
         if profile == .stores { options.drawStores(seed) }
         if profile == .restarts { options.drawRestarts(seed) }
+        if profile == .tickets { options.uses = Array(repeating: .handed, count: options.resources) }
         try fit(&options)
         if profile == .rollout { options.drawRollout(seed) }
         options.jobClients = Int(random.within(0...Int64(options.clients)))
@@ -341,7 +342,7 @@ extension SimulationOptions {
     mutating func drawUses(_ seed: UInt64) {
         var random = Randomness(seed: seed, purpose: .options, index: 4)
         resources = Int(random.within(1...4))
-        uses = (0..<resources).map { _ in random.choose(ResourceUse.allCases) }
+        uses = (0..<resources).map { _ in random.choose([.plain, .kept, .shared, .permits, .several]) }
         if random.chance(perMille: 125) { lyingQueues = Int(random.within(1...Int64(nodes))) }
         guard random.chance(perMille: 125) else { return }
         clients = 16

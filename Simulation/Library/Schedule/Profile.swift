@@ -23,6 +23,8 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
     /// Restarts, failovers, evictions and deposed primaries with the quarantine on. In half of the runs, processes are
     /// short-lived.
     case restarts
+    /// The tolerated faults, failovers and restored snapshots, in runs where leases are passed on as tickets.
+    case tickets
 
     /// The kinds of faults. A seed may leave out each of them.
     var kinds: [Fault.Kind] {
@@ -44,6 +46,7 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
                 .killNode, .promote, .demote, .switchover, .powerOff, .pauseClient, .partition,
                 .blockDials, .evict,
             ]
+        case .tickets: tolerated + [.promote, .switchover, .restore]
         case .operators: tolerated + [.breakLock]
         // The new nodes do not know tokens that are ahead of the clocks, until the lock is acquired on them.
         case .rollout: tolerated.filter { ![.setCounters, .forgetCounters, .skewClient].contains($0) }
@@ -54,5 +57,5 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
     }
 
     var breaksClocks: Bool { self == .clock || self == .chaos }
-    var forgets: Bool { self == .amnesia || self == .chaos }
+    var forgets: Bool { [.amnesia, .chaos, .tickets].contains(self) }
 }

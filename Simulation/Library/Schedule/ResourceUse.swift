@@ -12,6 +12,8 @@ package enum ResourceUse: String, Hashable, Sendable, CaseIterable {
     case permits
     /// Together with the other resources of this use: a lock has one or several of them.
     case several
+    /// As an exclusive lock whose lease is often detached, and adopted from its ticket.
+    case handed
 }
 
 extension SimulationOptions {
@@ -42,7 +44,7 @@ extension Randomness {
     /// Draws the minimum hold and the mode of a request.
     mutating func terms(on use: ResourceUse, options: SimulationOptions) -> (mode: Mode, minimumHold: Nanoseconds?) {
         switch use {
-        case .plain: return (.exclusive, nil)
+        case .plain, .handed: return (.exclusive, nil)
         case .kept:
             guard chance(perMille: 500) else { return (.exclusive, nil) }
             return (.exclusive, chance(perMille: 700) ? Nanoseconds(1 + below(options.memory)) : nil)

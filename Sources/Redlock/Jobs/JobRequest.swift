@@ -55,11 +55,14 @@ package struct JobRequest: Sendable {
     /// before this process called `runOnSchedule`.
     var isResponsible: Bool { (rules.scheduledSince ?? .min) <= (rules.run.times?.last ?? .max) }
 
-    /// Switches the request to the latest due run, if a newer run has become due. A rerun never switches.
+    /// Switches the request to the latest due run, if a newer run has become due, or the clock has been set back. A
+    /// rerun never switches.
     ///
     /// - Parameter now: Milliseconds since 1970.
     mutating func moveOnIfSuperseded(at now: Int64) {
-        guard let next = rules.run.times?.next, now >= next, !rules.isRerun, let run = try? timetable?.run(at: now)
+        guard let times = rules.run.times, !(times.last - DueTimes.clockSkew..<times.next).contains(now),
+            !rules.isRerun,
+            let run = try? timetable?.run(at: now)
         else { return }
         rules.run = run.run
     }

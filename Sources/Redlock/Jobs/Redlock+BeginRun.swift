@@ -65,6 +65,7 @@ extension Redlock {
             if case .declined(.otherTimeZone(let run)) = start {
                 throw RedlockError(otherTimeZoneOf: run, of: request.resource)
             }
+            if case .declined(.wrongClock(let error)) = start { throw RedlockError(error, of: request.resource) }
             let hasGivenUp = if case .declined(.tooLate) = start { true } else { request.run != wanted.run }
             if hasGivenUp, wanted.isResponsible, await success(of: wanted) == nil {
                 holder.reportGivingUp(wanted.rules.run)
@@ -78,7 +79,12 @@ extension Redlock {
     private func success(of request: JobRequest) async -> RunAttempt? {
         guard !request.rules.isRerun else { return nil }
         let key = RecordKey.run(request.run.name, of: request.key)
-        let reading = await readRecord(under: key, of: request.key, endsAtQuorum: true)
+        var read = ClockError.request(reading: [key], for: request.rules.run)
+        read.endsAtQuorum = true
+        let answers = await ask(read, inPartitionOf: request.key)
+        // A wrong clock asks for the wrong run. The holder of the lock reports that.
+        guard ClockError(from: answers, quorum: majority, at: driver.clock.wallMilliseconds) == nil else { return nil }
+        let reading = RecordReading(of: [key], from: answers)
         if !reading.writeBacks.isEmpty {
             driver(for: request.key).post(.adminRequest(.send(reading.writeBacks), ReplyPromise()))
         }
@@ -86,10 +92,8 @@ extension Redlock {
     }
 
     /// Reads the job record under `key`, in the partition of the job's lock. `lock` is that lock's key.
-    package func readRecord(under key: [UInt8], of lock: [UInt8], endsAtQuorum: Bool = false) async -> RecordReading {
-        var request = RecordReading.request(for: [key])
-        request.endsAtQuorum = endsAtQuorum
-        return RecordReading(of: [key], from: await ask(request, inPartitionOf: lock))
+    package func readRecord(under key: [UInt8], of lock: [UInt8]) async -> RecordReading {
+        RecordReading(of: [key], from: await ask(RecordReading.request(for: [key]), inPartitionOf: lock))
     }
 
     package var majority: Quorum { Quorum(nodes: nodes.count, lists: lists) }
@@ -101,6 +105,15 @@ extension RedlockError {
             "the job's last run, \(run.name.excerpt()), was scheduled in another time zone than this machine's, so the "
             + "job could run twice. Give the schedule one zone on all machines, with `--time-zone` or `timeZone:`"
         self.init(.invalidArgument, message, resource: resource)
+    }
+
+    /// The code is `unavailable`, so that a scheduler tries again, and goes on once the clock has been set.
+    fileprivate init(_ error: ClockError, of resource: Resource) {
+        let minutes = (abs(error.lead) + 30_000) / 60_000
+        let message =
+            "this machine's clock is \(minutes / 60) h \(minutes % 60) min \(error.lead > 0 ? "ahead of" : "behind") "
+            + "the nodes' clocks, so it runs no scheduled job; correct the clock that is wrong"
+        self.init(.unavailable, message, resource: resource)
     }
 
     /// Creates the error for a run that has no attempts left.

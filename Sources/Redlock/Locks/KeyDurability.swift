@@ -5,14 +5,14 @@ internal import RedlockCore
 /// No process restores a ticket's key, and the quarantine covers only a short TTL. The rule: *a node keeps the
 /// key once the key is on its disk and on each replica that it lists, provided that the node does not evict.*
 ///
-/// With `appendfsync everysec`, Redis does not report which writes are on disk. But if no sync is running at 0 s, the
-/// key is in the log, and a sync begins by 1.1 s. So if none is running at 1.2 s either, that sync has finished.
+/// Before 7.2, Redis does not report which writes are on disk. But with `appendfsync everysec`, if no sync is running at
+/// 0 s, the key is in the log, and a sync begins by 1.1 s. So if none is running at 1.2 s either, that sync has finished.
 struct KeyDurability {
     enum State: Equatable {
         case kept
         /// The node may keep the key later. The text says what is missing.
         case pending(String)
-        /// The node's configuration rules it out. The text gives the reason.
+        /// The node's configuration rules it out. The text gives the reason, and what helps on this server.
         case never(String)
     }
 
@@ -26,21 +26,32 @@ struct KeyDurability {
     ///
     /// - Parameter hasKey: Whether the node had the key just before it reported `info`.
     mutating func observe(_ info: ServerInfo, hasKey: Bool, askedAt: Instant, answeredAt: Instant) -> State {
-        if let policy = info.evictionPolicy { return .never("the server can evict keys (\(policy))") }
-        guard let persistence = info.persistence, persistence.diskSync != .never else {
-            return .never("the server does not write every change to disk")
+        if let policy = info.evictionPolicy {
+            return .never("the server can evict keys (\(policy)); set `maxmemory-policy noeviction`")
+        }
+        guard let persistence = info.persistence else {
+            return .never("the server does not say what it writes to disk")
+        }
+        if case .never(let reason) = persistence.diskSync { return .never(reason) }
+        guard let replicated = persistence.replicatedOffset else {
+            return .never("the server does not say which keys its replicas have")
         }
         if !hasKey || first?.incarnation != info.incarnation { self = KeyDurability() }
         guard hasKey else { return .pending("the server does not have the key") }
         let offset = first?.offset ?? persistence.writtenOffset
         first = (info.incarnation, offset)
 
-        guard persistence.diskSync != .pending else { return .pending("the key is not on disk yet") }
-        syncBegunBy = min(syncBegunBy, answeredAt + Self.syncInterval)
-        guard persistence.diskSync == .everyWrite || syncBegunBy <= askedAt else {
-            return .pending("the key is not on disk yet")
+        let isOnDisk: Bool
+        switch persistence.diskSync {
+        case .pending(let reason), .never(let reason): return .pending(reason)
+        case .everyWrite: isOnDisk = true
+        case .confirmed(let synced): isOnDisk = offset <= synced
+        case .everySecond:
+            syncBegunBy = min(syncBegunBy, answeredAt + Self.syncInterval)
+            isOnDisk = syncBegunBy <= askedAt
         }
-        let isReplicated = offset <= persistence.replicatedOffset && info.replicas?.following == info.replicas?.listed
+        guard isOnDisk else { return .pending("the key is not on disk yet") }
+        let isReplicated = offset <= replicated && info.replicas?.following == info.replicas?.listed
         return isReplicated ? .kept : .pending("a replica has not received the key")
     }
 }

@@ -1,39 +1,28 @@
 internal import RedlockCore
 
 extension Redlock.Lease {
-    /// The longest wait for the key to reach all nodes. It covers the engine's first repair of a missing key.
-    private static let spreadLimit = Nanoseconds.milliseconds(1_500)
-    private static let spreadPolling = Nanoseconds.milliseconds(100)
-
-    /// Renews the lease, which makes its keys last for the minimum hold. If that fails, the next renewal or the release
-    /// stores the hold.
+    /// Surveys the nodes. Unless one has an earlier hold, then renews the lease, which makes its keys last for the
+    /// minimum hold. If that fails, the next renewal or the release stores the hold.
     ///
-    /// - Throws: `CancellationError` if the task is cancelled. The end of a ``WaitScope`` only shortens the wait.
-    func storeMinimumHold(of length: Nanoseconds) async throws {
-        // The keys outlast a shorter hold already, and so does the quarantine of a node that loses them.
-        guard length > min(ttl, Settings.defaultTTL) else { return }
-        await waitUntilAllNodesHaveKey()
-        try Task.checkCancellation()
-        _ = try? await extend()
-        try Task.checkCancellation()
-    }
-
-    /// Waits a limited time until every node that answers has the lease's key, so that the hold survives the loss of a
-    /// minority's data. A node lacks the key while a new process connects to it, or if a competing attempt was first.
-    private func waitUntilAllNodesHaveKey() async {
-        var read = AdminRequest.read([redlock.configuration.keyPrefixBytes + resource.bytes])
-        read.limitsWaitForMinority = true
-        read.latestEnd = driver.clock.now() + min(Self.spreadLimit, ttl / 2)
-        while let nodes = await driver.interruptibleRead(read), nodes.contains(where: lacksKey) {
-            let next = driver.clock.now() + Self.spreadPolling
-            guard next < read.latestEnd, isValid else { return }
-            await Sleep(until: next).wait(on: driver)
+    /// - Throws: `CancellationError` if the task is cancelled, or if its ``WaitScope`` ends during the survey.
+    func storeMinimumHold(of request: AcquireRequest) async throws -> HoldSurvey.Verdict {
+        let reliance = redlock.configuration.settings.reliance
+        guard var survey = HoldSurvey(for: request, ownerID: state.ownerID, reliance: reliance, at: driver.clock.now())
+        else { return .begin }
+        while true {
+            guard let answers = await driver.interruptibleRead(survey.nodeRequest(at: driver.clock.now())) else {
+                try WaitScope.check()
+                throw CancellationError()
+            }
+            switch survey.verdict(from: answers, at: driver.clock.now()) {
+            case .askAgain: await Sleep(until: driver.clock.now() + HoldSurvey.interval).wait(on: driver)
+            case .blocked(let nodes, let end): return .blocked(on: nodes, until: end)
+            case .begin:
+                _ = try? await extend()
+                try Task.checkCancellation()
+                return .begin
+            }
         }
-    }
-
-    private func lacksKey(_ node: AdminRequest.Answers) -> Bool {
-        guard case .key(let report) = node.all.first else { return false }
-        return report.value?.owner?.ownerID != state.ownerID
     }
 
     /// Records that the work has started, so that the release keeps the minimum hold.

@@ -22,8 +22,8 @@ extension Redlock {
         let driver: Driver
         let ttl: Nanoseconds
         let state: LeaseState
-        /// The claim of an adopted lease. Set before the holder gets the lease, and never changed.
-        var claim: TicketClaim?
+        /// The ticket of an adopted lease. Set before the holder gets the lease, and never changed.
+        @Boxed var ticket: LeaseTicket?
         /// The fencing token; zero if the lease has none.
         fileprivate var storedToken: Int64 { state.withLock { $0.fencingToken } }
         var session: SessionID { state.withLock { $0.session } }
@@ -209,7 +209,6 @@ extension Redlock.Lease {
         guard !state.releaseBegun else {
             throw RedlockError(.released, ExtensionRefusal.Reason.released.message, resource: resource)
         }
-        if ttl > self.ttl { try await claim?.extend(covering: ttl) }
         let promise = ReplyPromise<Result<Instant, RedlockError>>()
         let outcome = await promise.wait(on: driver.time) {
             driver.post(.extend(session, resource, ttl, promise))
@@ -246,6 +245,5 @@ extension Redlock.Lease {
             }
         }
         driver.callerContinues()
-        await claim?.release()
     }
 }

@@ -22,11 +22,13 @@ extension Redlock {
         /// The key prefix of the client that made the ticket.
         package var keyPrefix: [UInt8] { origin.keyPrefix }
 
+        var key: [UInt8] { keyPrefix + resource.bytes }
+
         package init(_ lease: Lease) {
             resource = lease.resource
             ttl = Duration(lease.ttl)
             fencingToken = lease.fencingTokenIfAny
-            ownerID = lease.state.ownerID
+            ownerID = lease.ticket?.ownerID ?? lease.state.ownerID
             origin = TicketOrigin(lease.redlock)
         }
     }

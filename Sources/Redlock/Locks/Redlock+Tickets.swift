@@ -7,16 +7,17 @@ internal import RedlockText
 extension Redlock.Lease {
     /// Ends the lease in this process and leaves the lock held, for another process to adopt.
     ///
-    /// The lease is extended first, and is not renewed after that. If no process adopts the ticket within the TTL of
-    /// that extension, the lock expires. After this call, the lease behaves as if it had been released.
+    /// The lease is extended first, and is not renewed after that. The ticket has the TTL with which the lease was
+    /// acquired, and promises no more, even after a longer ``extend(ttl:)``. After this call, the lease behaves as if it
+    /// had been released. An adopted lease gives the ticket that was adopted.
     ///
     /// The call also waits for the slower nodes to answer or time out, for at most a tenth of the TTL. If the task is
     /// cancelled, or `withWaitsEnding` ends the wait, the call still returns the ticket.
     ///
     /// No process restores a ticket's key, and the default ``Redlock/Configuration/quarantine`` covers only a TTL of up
-    /// to 30 s. With a TTL that the quarantine does not cover, the call therefore waits up to 10 s until a quorum has
-    /// the key on disk and on its replicas, and cannot evict it. Redis needs `appendonly yes` for that. If the check
-    /// fails, this process still holds the lease.
+    /// to 30 s. With a TTL that the quarantine does not cover, the call therefore waits up to 10 s until a quorum
+    /// confirms that it has the key on disk and on its replicas, and cannot evict it. Redis needs `appendonly yes` for
+    /// that. If the check fails, this process still holds the lease.
     ///
     /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not
     ///   be extended, or with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.
@@ -52,18 +53,17 @@ extension Redlock.Lease {
         guard await promise.wait(on: driver.time, { driver.post(.detach(session, promise)) }) else {
             throw loss ?? RedlockError(.released, "the lease was released", resource: resource)
         }
-        await claim?.release()
+        // A node replies in order, so a quorum has given the keys back to the ticket when this read ends.
+        if let ticket { _ = await redlock.readKeys(at: [ticket.key], endingAtQuorum: true) }
         return LeaseTicket(self)
     }
 }
 
 extension Redlock {
-    /// Converts a ticket into a lease: extends the lock's keys, and returns once a quorum of nodes has confirmed the
-    /// extension.
+    /// Converts a ticket into a lease: extends the lock's keys, and makes this process their owner on a quorum.
     ///
-    /// One process at a time can adopt a ticket, so a queue may deliver it twice. The adopter holds a second lock for
-    /// that purpose, until it releases or detaches the lease. If the adopter dies, the ticket cannot be adopted again:
-    /// its lock expires, or ``release(_:)`` frees it.
+    /// One process at a time can adopt a ticket, so a queue may deliver it twice. Another process can adopt it again
+    /// only after the adopter has detached the lease. If the adopter dies, the lock expires, or ``release(_:)`` frees it.
     ///
     /// The call does not wait for another adopter. It waits until a quarantine ends, and keeps the ticket alive
     /// meanwhile. `withWaitsEnding` interrupts that wait with the code `unavailable`, but cancellation does not.
@@ -75,61 +75,60 @@ extension Redlock {
     ///   - ticket: The ticket that ``Lease/detach()`` returned.
     ///   - autoRenew: Whether the lease is renewed until it is released.
     /// - Throws: ``RedlockError`` with the code `heldByAnother` if the ticket is adopted already, `lost` if its lease
-    ///   has ended, or `unavailable` if too few nodes answered. The code is `invalidArgument` if the ticket's key prefix is not this client's, or if the ticket
-    ///   needs a larger quorum than this client uses. Other possible codes are `expired` and `shutDown`.
+    ///   has ended, or `unavailable` if too few nodes answered. The code is `invalidArgument` if the ticket's key
+    ///   prefix is not this client's, or if the ticket needs a larger quorum than this client uses. Other possible
+    ///   codes are `expired` and `shutDown`.
     public func adopt(_ ticket: LeaseTicket, autoRenew: Bool = true) async throws(RedlockError) -> Lease {
-        let key = try key(of: ticket)
-        let claim: TicketClaim
-        do { claim = try await TicketClaim(on: ticket, by: self) } catch {
-            throw await isOver(ticket, key: key) ? RedlockError(endOf: ticket) : error
-        }
-        do {
-            let lease = try await takeOver(ticket, key: key, autoRenew: autoRenew)
-            claim.attach(to: lease)
-            return lease
-        } catch {
-            await claim.release()
-            throw error
-        }
-    }
-
-    /// Extends the keys of a ticket, and returns a lease for them. The ticket may also be adopted, so this lease does
-    /// not entitle the caller to work.
-    package func extend(_ ticket: LeaseTicket, autoRenew: Bool) async throws(RedlockError) -> Lease {
-        let key = try key(of: ticket)
-        await TicketClaim.extend(on: ticket, by: self)
-        return try await takeOver(ticket, key: key, autoRenew: autoRenew)
-    }
-
-    private func takeOver(_ ticket: LeaseTicket, key: [UInt8], autoRenew: Bool) async throws(RedlockError) -> Lease {
-        let request = LockRequest()
-        let driver = driver(for: key)
+        try check(ticket)
+        let driver = driver(for: ticket.key)
         var details = plainRequest
-        details.key = key
+        details.key = ticket.key
         details.ttl = Nanoseconds(ticket.ttl)
         details.deadline = driver.clock.now()
-        details.maximumAttempts = 1
+        details.waitsOutQuarantine = true
         details.autoRenew = autoRenew
+        let request = LockRequest()
         driver.post(
             .adopt(request, ticket.resource, details, Adoption(ticket.ownerID, fencingToken: ticket.fencingToken)))
-        // Ignore cancellation, so that a cancelled task also gets the lease. Cancelling the adoption would either
-        // release the lock, or leave the caller unsure whether the lock is still held.
+        // Ignore cancellation, so that a cancelled task also gets the lease, and can release it.
+        let scope = WaitScope.current
+        let registration = scope?.add { request.cancel(at: driver) }
         await Suspension.wait(on: driver.time) { request.suspend($0) }
+        scope?.remove(registration)
         do throws(RedlockError) {
-            return try request.takeLease(Lease.self, of: ticket.resource, ttl: details.ttl, from: self, driver: driver)
+            let lease = try request.takeLease(
+                Lease.self, of: ticket.resource, ttl: details.ttl, from: self, driver: driver)
+            lease.ticket = ticket
+            return lease
         } catch {
-            guard error.code == .heldByAnother else { throw error }
-            guard await isOver(ticket, key: key) else {
-                throw RedlockError(
-                    .unavailable,
-                    "too few nodes extended the ticket's lease; it may still be held, so retry",
-                    resource: ticket.resource, votes: error.votes)
-            }
-            throw RedlockError(endOf: ticket, votes: error.votes)
+            throw await failure(toAdopt: ticket, error)
         }
     }
 
-    /// Releases the lock of a ticket: deletes its key on each node where the key still has the ticket's owner ID.
+    private func failure(toAdopt ticket: LeaseTicket, _ error: RedlockError) async -> RedlockError {
+        guard error.code != .cancelled else { return RedlockError(outageOf: ticket, error.votes) }
+        guard error.code == .heldByAnother || error.code == .unavailable else { return error }
+        let keys = await readKeys(at: [ticket.key])[0].map { try? $0.get() }
+        let owned = NodeSet(first: keys.count).filter { keys[$0]?.isOfLease(ticket.ownerID) == true }
+        let silent = NodeSet(first: keys.count).filter { keys[$0] == nil }
+        if isOver(ticket, mayBeOn: owned.union(silent)) { return RedlockError(endOf: ticket, votes: error.votes) }
+        guard error.code == .heldByAnother, !owned.isEmpty else { return RedlockError(outageOf: ticket, error.votes) }
+        return RedlockError(
+            .heldByAnother, "the ticket is adopted already", resource: ticket.resource, votes: error.votes)
+    }
+
+    /// Extends the lock of a ticket to a full TTL, also if the ticket is adopted.
+    package func extend(_ ticket: LeaseTicket) async throws(RedlockError) {
+        try check(ticket)
+        let votes = await send(.extend(milliseconds: ticket.ttl.millisecondsRoundedUp), toKeyOf: ticket)
+        let all = NodeSet(first: votes.count)
+        guard !majority.isMet(by: all.filter { votes[$0] == .granted }) else { return }
+        throw isOver(ticket, mayBeOn: all.filter { votes[$0] != .missing })
+            ? RedlockError(endOf: ticket, votes: driver.votes(votes))
+            : RedlockError(outageOf: ticket, driver.votes(votes))
+    }
+
+    /// Releases the lock of a ticket: deletes its key on each node where the key still belongs to the ticket's lease.
     ///
     /// The call is safe to retry, and never extends the lock. It uses the ticket's key prefix, and also works if the
     /// ticket is adopted. Quarantined nodes count towards the quorum.
@@ -141,16 +140,7 @@ extension Redlock {
     @discardableResult
     public func release(_ ticket: LeaseTicket) async throws(RedlockError) -> Bool {
         let origin = ticket.origin
-        let key = origin.keyPrefix + ticket.resource.bytes
-        let reports = await readKeys(at: [key])[0]
-        let votes = zip(await driver(for: key).adminRequest(.release(key: key, ownerID: ticket.ownerID)), reports).map {
-            answers, report -> Vote in
-            if let answer = answers.all.first { return answer.vote }
-            // The node did not reply to the release. If the read above also failed on this node, report the read's
-            // error, because that error explains why there is no connection.
-            if case .failure(let failure) = report { return .failed(failure) }
-            return .failed(answers.failure ?? .timedOut)
-        }
+        let votes = await send(.release(), toKeyOf: ticket)
         let deleted = votes.count { $0 == .granted }
         let confirming = zip(databases, votes).filter { $1 == .granted || $1 == .missing }.map(\.0)
         guard origin.isFreed(by: confirming, deleted: deleted) else {
@@ -159,7 +149,6 @@ extension Redlock {
                 "too few of the ticket's nodes confirmed the release; the lock may last for the rest of its ttl",
                 resource: ticket.resource, votes: driver.votes(votes))
         }
-        await TicketClaim.release(on: ticket, by: self)
         let lacking = zip(databases, votes).filter { $1 == .missing }.map(\.0)
         return !origin.isFreed(by: lacking, deleted: 0)
     }
@@ -169,24 +158,25 @@ extension Redlock {
         ticket.origin.lists != TicketOrigin(self).lists
     }
 
-    /// Whether the ticket's lease has certainly ended: the nodes that still have its key do not form a quorum. A node
-    /// that does not answer is assumed to have the key. While nodes are being replaced, a quorum must be ruled out in
-    /// both the old and the new node list.
-    private func isOver(_ ticket: LeaseTicket, key: [UInt8]) async -> Bool {
-        guard ticket.origin.sharesList(with: self) else { return false }
-        let keys = await readKeys(at: [key])[0].map { try? $0.get() }
-        let possible = NodeSet(first: keys.count).filter {
-            keys[$0] == nil || keys[$0]?.value?.owner?.ownerID == ticket.ownerID
+    private func send(_ verb: Verb, toKeyOf ticket: LeaseTicket) async -> [Vote] {
+        var request = TicketRequest(verb, key: ticket.key, ticket: ticket.ownerID)
+        while true {
+            if let votes = request.receive(await ask(request.nodeRequest, inPartitionOf: ticket.key)) { return votes }
         }
-        return !majority.isMetInOneList(by: possible)
     }
 
-    /// Returns the key of the ticket's lock. Throws if this client's settings do not fit the ticket.
-    private func key(of ticket: LeaseTicket) throws(RedlockError) -> [UInt8] {
-        let key = try configuration.key(of: ticket.resource)
+    /// Whether the ticket's lease has certainly ended: the nodes that may have its key do not form a quorum. While nodes
+    /// are being replaced, a quorum must be ruled out in both the old and the new node list.
+    private func isOver(_ ticket: LeaseTicket, mayBeOn nodes: NodeSet) -> Bool {
+        guard ticket.origin.sharesList(with: self) else { return false }
+        return !majority.isMetInOneList(by: nodes)
+    }
+
+    /// Throws if this client's settings do not fit the ticket.
+    private func check(_ ticket: LeaseTicket) throws(RedlockError) {
+        _ = try configuration.key(of: ticket.resource)
         try checkOrigin(of: ticket)
         try configuration.checkTTL(ticket.ttl, of: ticket.resource)
-        return key
     }
 
     private func checkOrigin(of ticket: LeaseTicket) throws(RedlockError) {
@@ -207,7 +197,13 @@ extension Redlock {
 }
 
 extension RedlockError {
-    fileprivate init(endOf ticket: LeaseTicket, votes: [NodeVote] = []) {
+    fileprivate init(outageOf ticket: LeaseTicket, _ votes: [NodeVote]) {
+        self.init(
+            .unavailable, "too few nodes extended the ticket's lease; it may still be held, so retry",
+            resource: ticket.resource, votes: votes)
+    }
+
+    fileprivate init(endOf ticket: LeaseTicket, votes: [NodeVote]) {
         self.init(
             .lost, "the ticket's lease has expired, was released, or was lost by the nodes", resource: ticket.resource,
             votes: votes)

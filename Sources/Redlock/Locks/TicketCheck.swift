@@ -2,18 +2,21 @@ internal import RedlockCore
 
 /// Checks that a quorum of nodes keeps the key of a ticket that outlasts the quarantine; see ``KeyDurability``.
 package struct TicketCheck {
-    private static let interval = Nanoseconds.milliseconds(100)
+    /// The pause between two samples doubles within this range.
+    private static let pauses = Nanoseconds.milliseconds(2)...Nanoseconds.milliseconds(100)
     private static let timeLimit = Nanoseconds.seconds(10)
 
     private let redlock: Redlock
     private let resource: Resource
     private let key: [UInt8]
+    private let ttl: Nanoseconds
 
     /// Returns nil if the quarantine covers the TTL, or is too short to cover any.
     package init?(_ resource: Resource, ttl: Duration, of redlock: Redlock) {
         guard Nanoseconds(ttl) > redlock.configuration.settings.reliance else { return nil }
         self.redlock = redlock
         self.resource = resource
+        self.ttl = Nanoseconds(ttl)
         key = redlock.configuration.keyPrefixBytes + resource.bytes
     }
 
@@ -25,19 +28,27 @@ package struct TicketCheck {
 
     /// Waits until a quorum keeps the lease's key, even if the task is cancelled.
     package func waitUntilKept(_ lease: Lease) async throws(RedlockError) {
-        let driver = lease.driver
+        do { try await waitUntilKept(lease.state.ownerID) { lease.isValid } } catch { throw lease.loss ?? error }
+    }
+
+    package func waitUntilKept(_ ticket: LeaseTicket) async throws(RedlockError) {
+        try await waitUntilKept(ticket.ownerID) { true }
+    }
+
+    private func waitUntilKept(_ ownerID: OwnerID, while isHeld: () -> Bool) async throws(RedlockError) {
+        let driver = redlock.driver(for: key)
         let deadline = driver.clock.now() + Self.timeLimit
         var nodes = redlock.nodes.map { _ in KeyDurability() }
-        var isFirst = true
+        var pause = Self.pauses.lowerBound
         while true {
-            let states = try await sample(&nodes, ownerID: lease.state.ownerID, allNodesUntil: isFirst ? nil : deadline)
-            isFirst = false
+            let isFirst = pause == Self.pauses.lowerBound
+            let states = try await sample(&nodes, ownerID: ownerID, allNodesUntil: isFirst ? nil : deadline)
             if redlock.majority.isMet(by: NodeSet(first: nodes.count).filter { states[$0] == .kept }) { return }
-            if let loss = lease.loss { throw loss }
-            guard lease.isValid, driver.clock.now() + Self.interval * 2 < deadline else {
+            guard isHeld(), driver.clock.now() + Self.pauses.upperBound * 2 < deadline else {
                 throw refusal(.unavailable, states: states, advice: "Retry")
             }
-            await Sleep(until: driver.clock.now() + Self.interval, isInterruptible: false).wait(on: driver)
+            await Sleep(until: driver.clock.now() + pause, isInterruptible: false).wait(on: driver)
+            pause = min(pause * 2, Self.pauses.upperBound)
         }
     }
 
@@ -58,14 +69,17 @@ package struct TicketCheck {
                 states.append(.pending("the server is unavailable"))
                 continue
             }
-            let hasKey = ownerID != nil && report.value?.owner?.ownerID == ownerID
+            let hasKey = ownerID.map(report.isOfLease) ?? false
             states.append(nodes[node].observe(info, hasKey: hasKey, askedAt: askedAt, answeredAt: answers.at))
         }
         let unfit = NodeSet(first: nodes.count).filter { if case .never = states[$0] { true } else { false } }
         guard redlock.majority.isOutOfReach(without: unfit) else { return states }
         let reasons = states.indices.map { unfit.contains($0) ? states[$0] : .kept }
+        let quarantine = QuarantineLength.covering(ttl).full.secondsRoundedUp
         throw refusal(
-            .invalidArgument, states: reasons, advice: "Set `appendonly yes` and `maxmemory-policy noeviction`")
+            .invalidArgument, states: reasons,
+            advice: "Otherwise shorten the ttl, or give all clients a `quarantine` of \(quarantine) s, "
+                + "for which a node that has lost data then grants nothing")
     }
 
     private func refusal(_ code: RedlockError.Code, states: [KeyDurability.State], advice: String) -> RedlockError {

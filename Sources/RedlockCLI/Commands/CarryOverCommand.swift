@@ -9,7 +9,7 @@ import RedlockJobs
 /// records, minimum holds (`--at-least`), and locks that would outlast a node's quarantine.
 enum CarryOverCommand {
     static let subcommand = Subcommand(
-        "carry-over", operands: "[RESOURCE...]", summary: "copies job records and minimum holds to new nodes",
+        "carry-over", operands: "[RESOURCE...]", summary: "copies tickets, holds and job records to new nodes",
         options: ReadOnlyClient.options + [ClientOptions.quarantine],
         notes: """
             Specify both node lists: REDLOCK_NODES='old,old,old | new,new,new'.

@@ -86,16 +86,13 @@ enum TicketCommands {
     @MainThread
     private static func extend(_ arguments: Arguments) async throws -> Int32 {
         try await withTicket(arguments) { redlock, ticket in
-            let lease = try await redlock.extend(ticket, autoRenew: false)
-            await lease.waitForSlowerNodes()
+            try await redlock.extend(ticket)
             do throws(RedlockError) {
-                try await TicketCheck(ticket.resource, ttl: ticket.ttl, of: redlock)?.waitUntilKept(lease)
+                try await TicketCheck(ticket.resource, ttl: ticket.ttl, of: redlock)?.waitUntilKept(ticket)
             } catch {
-                guard lease.isValid else { throw error }
                 // The ticket exists already, and a refusal would not make it safer.
                 Console.complain("redlock: the lock was extended, but \(error.message)")
             }
-            _ = try await lease.detachWithoutExtension()
         }
     }
 

@@ -21,9 +21,6 @@ struct Attempt: Sendable {
     var fencing: Fencing?
     /// Whether the attempt can now succeed only with late votes, which arrive after the node timeout.
     var isOverdue = false
-    /// Whether the attempt takes over another process's lease. It only renews keys, so the limits of a grant do not
-    /// apply.
-    var isAdoption = false
 
     /// The nodes that are known to have our key. A node stays in this set while we wait for it to accept a higher
     /// fencing token.

@@ -70,20 +70,17 @@ extension LockMachine {
     }
 
     /// Starts timing a new attempt. The caller must then send `SET key ownerID NX PX ttl` to all nodes.
-    mutating func beginAttempt(
-        as ownerID: OwnerID, proposedToken: Int64? = nil, isAdoption: Bool = false, at context: borrowing Context
-    ) {
+    mutating func beginAttempt(as ownerID: OwnerID, proposedToken: Int64? = nil, at context: borrowing Context) {
         become(.acquiring)
         attempt = Attempt(
             number: attempt.number + 1, ownerID: ownerID, start: context.now, askedAt: context.now,
-            tally: Tally(nodes: context.policy.nodeCount), fencing: proposedToken.map { Fencing(proposing: $0) },
-            isAdoption: isAdoption)
+            tally: Tally(nodes: context.policy.nodeCount), fencing: proposedToken.map { Fencing(proposing: $0) })
     }
 
     /// The instant at which the attempt expires if it has not succeeded.
     func attemptDeadline(_ policy: Policy) -> Instant {
         let validUntil = terms.validUntil(start: attempt.start, policy: policy)
-        return attempt.isAdoption ? validUntil : min(validUntil, attempt.start + policy.longestAttempt)
+        return min(validUntil, attempt.start + policy.longestAttempt)
     }
 
     /// The instant at which the attempt gives up on slow nodes. Until then, a reply counts even if it arrives after the
@@ -140,7 +137,7 @@ extension LockMachine {
             }
             return attempt.raiseToken(quorum: quorum).map { .raise($0) } ?? .wait
         }
-        let isConfirmed = attempt.isAdoption || quorum.isMet(by: attempt.tally.granted.subtracting(unconfirmed))
+        let isConfirmed = quorum.isMet(by: attempt.tally.granted.subtracting(unconfirmed))
         guard context.now < attemptDeadline(context.policy), isConfirmed else { return .expired }
         become(.held)
         let validUntil = terms.validUntil(start: attempt.start, policy: context.policy)

@@ -37,6 +37,8 @@ package struct Command: Hashable, Sendable {
     /// Set if the command renews a lock with a ``MinimumHold``: the milliseconds of the verb's time that the lease
     /// needs. The remaining time only keeps the hold. A store that restarts TTLs, as etcd does, needs the difference.
     package var leaseTime: Int32?
+    /// The owner ID of the ticket, if an adopter extends its key or hands it back; see ``Adoption``.
+    package var ticket: OwnerID?
 
     package init(
         _ operation: Operation, key: [UInt8], ownerID: OwnerID, mode: Mode = .exclusive, entry: WaitQueue.Entry? = nil
@@ -46,11 +48,12 @@ package struct Command: Hashable, Sendable {
         self.operation = operation
         self.key = key
         self.ownerID = ownerID
-        // Send the script's source, so that a NOSCRIPT error and a resend cannot delay these two rare commands:
+        // Send the script's source, so that a NOSCRIPT error and a resend cannot delay these rare commands:
         // - A repair restores a holder's missing key. If delayed, it could set the key after the lock was released.
         // - `.release(.lock)` keeps the key for a minimum hold. If delayed, it could find the key already expired.
+        // - `.release(.ticket)` may be the last command of its process.
         switch operation {
-        case .verb(.repair), .verb(.release(.lock)): scriptMode = .source
+        case .verb(.repair), .verb(.release(.lock)), .verb(.release(.ticket)): scriptMode = .source
         default: scriptMode = .digest
         }
     }

@@ -22,6 +22,9 @@ package struct KeyReport: Hashable, Sendable {
         self.revision = revision
     }
 
+    /// Whether the key belongs to the lease with this owner ID, or to an adopter of that lease.
+    package func isOfLease(_ ownerID: OwnerID) -> Bool { value?.owner?.ownerID.isOfSameLease(as: ownerID) == true }
+
     /// Creates a report from the key's raw value. For a shared lock or a semaphore, pass the holders in
     /// `sharedHolders`. If that list is empty, the value is reported as unrecognized (`other`).
     package init(

@@ -5,7 +5,7 @@
 package struct OwnerID: Hashable, Sendable {
     private let high: UInt64
     private let middle: UInt64
-    private let low: UInt32
+    private var low: UInt32
 
     package init(using generator: inout any RandomNumberGenerator) {
         high = generator.next()
@@ -44,6 +44,17 @@ package struct OwnerID: Hashable, Sendable {
     package static let anonymous = OwnerID(number: 0)
     /// The placeholder owner of a key that another program has set.
     package static let foreign = OwnerID(number: .max)
+
+    /// Returns the ID for an adopter of this ticket's lease. It differs only in the last eight digits, so the ticket
+    /// still identifies the key.
+    func forAdopter(random: OwnerID) -> OwnerID {
+        var adopter = self
+        adopter.low ^= random.low | 1
+        return adopter
+    }
+
+    /// Whether the two IDs are those of one ticket or of its adopters.
+    package func isOfSameLease(as other: OwnerID) -> Bool { high == other.high && middle == other.middle }
 
     /// Appends the 40 lower-case hexadecimal digits.
     package func write(to buffer: inout [UInt8]) {

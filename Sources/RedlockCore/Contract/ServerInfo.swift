@@ -32,7 +32,7 @@ package struct ServerInfo: Hashable, Sendable {
     package var evictionPolicy: String?
     /// The number of keys that the server has evicted since it started.
     package var evictions: Int64?
-    /// On Redis, only the answer to ``Question/persistence`` has this value.
+    /// Complete only in the answer to ``Question/persistence``.
     package var persistence: Persistence?
     /// Nil unless the node's URL declares the server durable. Only the handshake of a new connection has this value.
     package var durability: Durability?
@@ -77,15 +77,19 @@ package struct ServerInfo: Hashable, Sendable {
     package struct Persistence: Hashable, Sendable {
         package enum DiskSync: Hashable, Sendable {
             case everyWrite, everySecond
-            /// The server syncs its log in the background, and a sync is running or must wait.
-            case pending
-            case never
+            /// The server has confirmed that its writes are on disk up to this offset; see ``writtenOffset``.
+            case confirmed(upTo: Int64)
+            /// The server cannot say now what is on disk. The text gives the reason.
+            case pending(String)
+            /// The server does not keep its writes, or cannot show that. The text gives the reason, and what helps.
+            case never(String)
         }
 
         package var diskSync: DiskSync
-        /// The end of the server's replication stream, and the part that all listed replicas have acknowledged.
+        /// The end of the server's replication stream.
         package var writtenOffset: Int64 = 0
-        package var replicatedOffset = Int64.max
+        /// The part of the stream that all listed replicas have acknowledged; nil if a replica does not report that.
+        package var replicatedOffset: Int64? = .max
 
         package init(_ diskSync: DiskSync) { self.diskSync = diskSync }
     }

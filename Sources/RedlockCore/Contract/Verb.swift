@@ -4,6 +4,8 @@ package enum Verb: Hashable, Sendable {
     case acquire(milliseconds: Int64, Acquisition = .plain)
     /// If the key holds our owner ID, raise its remaining time to `milliseconds`. Never shorten that time, and never
     /// create the key. Answers: `granted`, `refused`, `missing`.
+    ///
+    /// With a ``Command/ticket``, a key that holds the ticket's owner ID first gets ours, and a refusal names the owner.
     case extend(milliseconds: Int64)
     /// If the key is missing, set it, and answer `repaired`. Otherwise behave like `extend`, and answer `granted` or
     /// `refused`.
@@ -14,7 +16,7 @@ package enum Verb: Hashable, Sendable {
     /// Release the key, if it holds our owner ID.
     ///
     /// - Normally the key is deleted. Answers: `released`, `missing`.
-    /// - With `keeping`, the key stays for the given time. Answers: `granted`, `refused`, `missing`.
+    /// - With `keeping`, the key stays. Answers: `granted`, `refused`, `missing`.
     case release(keeping: KeptKey = .nothing)
 
     /// The variants of an acquire, which differ in what the node does in addition to setting the key.
@@ -37,6 +39,9 @@ package enum KeptKey: Hashable, Sendable {
     case nothing
     /// The lock's key stays for the rest of the minimum hold time.
     case lock(milliseconds: Int64)
+    /// The key keeps its expiry, and gets the owner ID of the ``Command/ticket`` back. It is `granted` too if it has
+    /// that ID already.
+    case ticket
 }
 
 /// A read-only query about a node or a key. The node replies with an ``Answer``.

@@ -47,18 +47,6 @@ package struct AcquireRequest: Hashable, Sendable {
     }
 }
 
-/// Identifies an existing lease that a request takes over from another process.
-package struct Adoption: Hashable, Sendable {
-    package let ownerID: OwnerID
-    /// The fencing token of the lease; nil for none.
-    package let fencingToken: Int64?
-
-    package init(_ ownerID: OwnerID, fencingToken: Int64?) {
-        self.ownerID = ownerID
-        self.fencingToken = fencingToken
-    }
-}
-
 /// The client's wall clock at the time of a lock request, in microseconds since 1970.
 ///
 /// Proposed fencing tokens are based on the wall clock, which the core cannot read. So the core adds the elapsed

@@ -36,6 +36,9 @@ struct Repairs: Sendable {
         }
     }
 
+    /// Moves the next repair to `instant`, unless it is due earlier.
+    mutating func advance(to instant: Instant) { next = min(next, instant) }
+
     /// If a repair is due, returns the nodes that lack the key and the TTL to set there, and schedules the next repair.
     mutating func takeDue(for lease: HeldLease, keys: ConfirmedKeys, at context: inout Context) -> (
         nodes: NodeSet, milliseconds: Int64

@@ -54,7 +54,7 @@ extension Node {
         case .stalled, .silent:
             // The node is stalled: an earlier command has timed out. Fail an acquire at once, because the attempt would
             // run out of time while it waits to be sent.
-            if content.command.isAcquire || content.isOptionalRepair { return .failed(.stalled) }
+            if content.asksForGrant || content.isOptionalRepair { return .failed(.stalled) }
             // Queue the command until the late replies have arrived. A renewal that restores a lost key skips the
             // queue, because the key must be back before the node's quarantine ends.
             guard isRepair else {
@@ -114,7 +114,7 @@ extension Node {
                 fail([pending], with: failure, into: &batch)
             } else {
                 send(pending.content, for: pending.broadcast, into: &batch)
-                if wasLate, pending.command.isAcquire { batch.post(.pendingAgain(pending.purpose), of: index) }
+                if wasLate, pending.content.asksForGrant { batch.post(.pendingAgain(pending.purpose), of: index) }
             }
         }
     }
@@ -172,7 +172,7 @@ extension Node {
         batch.endPart(of: sent.broadcast, on: index)
         handleCheck(sent, answer: answer, into: &batch)
 
-        if sent.command.isAcquire {
+        if sent.content.asksForGrant {
             if answer.errorKind == .denied {
                 acquireDenial.recordDenial(at: batch.now)
             } else {

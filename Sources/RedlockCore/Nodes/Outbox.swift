@@ -10,8 +10,8 @@
 /// | a plain release whose SET got no reply on an earlier connection | the SET may still arrive | as in the row above |
 /// | a plain release or a record, at most 10 s old | a promoted replica may lack it | when the node has lost data |
 ///
-/// A *plain* release deletes the key, instead of keeping it for a ``MinimumHold``. If a release with a minimum hold
-/// fails, its own session retries it.
+/// A *plain* release deletes the key, or hands it back to its ticket. If a release that keeps the key for a
+/// ``MinimumHold`` fails, its own session retries it.
 ///
 /// Resending a release is always safe, because a release deletes only the key with its own owner ID. The reply is not
 /// counted as a vote.
@@ -53,7 +53,7 @@ struct Outbox: Sendable {
     /// Records a command that will get no reply. Returns true if the outbox was full, and dropped an older unanswered
     /// release.
     mutating func keepUnanswered(_ pending: PendingCommand) -> Bool {
-        if pending.command.setsKey {
+        if pending.command.setsKey || pending.command.isExtension && pending.command.ticket != nil {
             // Clear `unansweredOwners` when it is full. Normally the release removes an owner ID, but some leases
             // expire without a release, so the set could grow forever.
             if unansweredOwners.count >= Self.capacity { unansweredOwners = [] }
@@ -69,7 +69,7 @@ struct Outbox: Sendable {
     /// loss.
     mutating func keep(_ write: Write, answeredBy answer: Answer, at context: borrowing Context) -> Bool {
         switch write.command.operation {
-        case .verb(.release(.nothing)): planRetry(of: write, after: answer, at: context.now)
+        case .verb(.release(.nothing)), .verb(.release(.ticket)): planRetry(of: write, after: answer, at: context.now)
         case .write: break
         default: return false
         }

@@ -16,6 +16,9 @@ struct PendingCommand: Sendable {
             self.retries = retries
         }
 
+        /// Whether the command could give the lock to a new holder: an acquire, or the attempt of an ``Adoption``.
+        var asksForGrant: Bool { if case .attempt = purpose { true } else { command.isAcquire } }
+
         /// Whether the command is part of a renewal: it extends a key, or reclaims a key that the node has lost.
         var isRenewal: Bool { if case .extend = purpose { true } else { command.isExtension } }
 

@@ -183,7 +183,7 @@ extension Sessions {
 
     /// Starts an attempt, or adds it to the backlog if the nodes are busy.
     private mutating func tryNow(_ index: Int, effects: inout Effects) {
-        guard backlog.mustWait(effects.nodes, at: effects.context) else {
+        guard backlog.mustWait(effects.nodes, at: effects.context), table[index].adoption == nil else {
             return beginAttempt(index, effects: &effects)
         }
         guard let end = backlog.addAttempt(of: &table[index], nodes: effects.nodes, at: effects.context) else {
@@ -197,6 +197,9 @@ extension Sessions {
     mutating func beginAttempt(_ index: Int, effects: inout Effects) {
         precondition(!effects.batch.isShuttingDown, "cannot begin an attempt during shutdown")
         table[index].wait = .votes
+        if let adoption = table[index].adoption {
+            return followUp(table[index].adopt(adoption, effects: &effects), of: index, effects: &effects)
+        }
         let token = counters.propose(for: table[index].request, at: effects.now)
         // Use a plain SET until there is contention, because SET is the cheapest command for a node.
         let isContended =
@@ -228,6 +231,10 @@ extension Sessions {
             // so that it does not get another turn.
             if recordRefusal(refusal, of: index, effects: &effects) { localQueues.leave(index) }
         case .retry(let refusal):
+            if let adoption = table[index].adoption {
+                let next = table[index].planAdoption(adoption, after: refusal, effects: &effects)
+                return backOff(index, until: next, at: effects.now)
+            }
             permits.giveBack(index)
             updateNameQueue(of: index, after: refusal)
             // A request whose deadline has passed needs the next attempt, whether it is this one or queued behind it.

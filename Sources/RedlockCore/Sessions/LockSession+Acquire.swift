@@ -27,22 +27,6 @@ extension LockSession {
         return askAllNodes(command, effects: &effects)
     }
 
-    /// Takes over another process's lease, in a single attempt with that lease's owner ID. The attempt sends `extend`,
-    /// which never creates a key, so it cannot steal a lock from an unrelated client.
-    mutating func adopt(_ adoption: Adoption, effects: inout Effects) -> Outcome? {
-        precondition(request.maximumAttempts == 1, "an adoption must have exactly one attempt")
-        self.adoption = adoption
-        machine.beginAttempt(as: adoption.ownerID, isAdoption: true, at: effects.context)
-        // The release must later go to all nodes. The process that acquired this lease may have set the key on any
-        // node, even one that is unreachable now.
-        machine.recordSent(to: effects.nodes.all)
-        var command = command(.extend(milliseconds: request.ttl.millisecondsRoundedUp))
-        // Send the script's source, because `adopt` has only one attempt. On a slow node, a second round trip to load
-        // the script could make that attempt time out.
-        command.scriptMode = .source
-        return askAllNodes(command, effects: &effects)
-    }
-
     /// Fails an attempt that could not be sent in time because the nodes are too busy (see ``Backlog``).
     mutating func failWithoutCapacity(effects: inout Effects) -> Outcome? {
         machine.beginAttempt(as: effects.newOwnerID(), at: effects.context)
@@ -50,7 +34,7 @@ extension LockSession {
         return recordFailures(effects.nodes.failuresWithoutCapacity(at: effects.context), effects: &effects)
     }
 
-    private mutating func askAllNodes(_ command: Command, effects: inout Effects) -> Outcome? {
+    mutating func askAllNodes(_ command: Command, effects: inout Effects) -> Outcome? {
         let number = machine.attempt.number
         effects.reportStep(.attempt(id, number: Int(number)))
         let sent = effects.send(command, to: effects.nodes.all, purpose: .attempt(id, number: number))
@@ -65,7 +49,7 @@ extension LockSession {
     /// Records a node's vote on the latest attempt. A grant that arrives after the lock was acquired adds the node to
     /// ``ConfirmedKeys``.
     mutating func recordVote(_ vote: Vote, answer: Answer?, from node: Int, effects: inout Effects) -> Outcome? {
-        if let answer, case .refused = answer {
+        if let answer = answer.map({ adoption?.refusal(in: $0) ?? $0 }), case .refused = answer {
             refusals.record(answer, of: node, mode: request.mode, at: effects.now)
             leaveQueuesAsSharedHolder(on: NodeSet(node), effects: &effects)
         }
@@ -156,7 +140,8 @@ extension LockSession {
         // Stay in the wait queues only if other clients hold the lock or compete for it. A request that failed for
         // another reason, such as unreachable nodes, leaves the queues so that it does not block the waiters behind it.
         abortAttempt(entry: refusal.reason == .heldByAnother ? queue?.entry : queue?.leavingEntry, effects: &effects)
-        if refusal.reason == .unavailable, machine.attempt.tally.votes.contains(where: \.isQuarantined) {
+        if refusal.reason == .unavailable, adoption == nil, machine.attempt.tally.votes.contains(where: \.isQuarantined)
+        {
             lookUpHolder(effects: &effects)
         }
         return .retry(after: refusal)
@@ -184,8 +169,8 @@ extension LockSession {
     /// Releases every key that the last attempt has set, or may still set. The replies are ignored.
     private mutating func abortAttempt(entry: WaitQueue.Entry?, effects: inout Effects) {
         let targets = machine.abortAttempt()
-        // A failed adoption releases nothing, because its keys may still belong to a valid lease.
-        guard machine.attempt.number > 0, adoption == nil else { return }
+        guard machine.attempt.number > 0 else { return }
+        guard adoption == nil else { return handBack(on: targets, effects: &effects) }
         var command = command(.release())
         command.entry = entry
         // Send the script's source if the server may not have cached it. Otherwise the release could fail with NOSCRIPT

@@ -27,15 +27,18 @@ extension LockSession {
         guard let (renewal, nodes) = machine.takeRenewalToSend(at: effects.now) else { return }
         // Choose the nodes on which to restore a lost key (``Reclaim``). The others get an ordinary renewal.
         // Restoring is safe only until the node's quarantine ends, so the command must not wait for a primary check.
-        // Therefore choose only nodes that were recently confirmed as the primary.
+        // Therefore choose only nodes that were recently confirmed as the primary. An adopter tries the ordinary
+        // renewal first, because the node may have the ticket's key again.
         let reclaimed = nodes.filter {
-            Reclaim(on: $0, for: self, effects: effects)?.isAllowed == true
+            adoption == nil && Reclaim(on: $0, for: self, effects: effects)?.isAllowed == true
                 && effects.nodes.isConfirmed($0, at: effects.context)
         }
         let milliseconds = renewal.ttl.millisecondsRoundedUp
         let purpose = Purpose.extend(id, round: renewal.round)
         let extend = renewalCommand(Verb.extend, milliseconds: milliseconds, at: effects.now)
-        var failed = effects.send(extend, to: nodes.subtracting(reclaimed), purpose: purpose).failed
+        let sent = effects.send(extend, to: nodes.subtracting(reclaimed), purpose: purpose)
+        if adoption != nil { machine.recordSent(to: sent.asked) }
+        var failed = sent.failed
         if !reclaimed.isEmpty {
             let repair = renewalCommand(Verb.repair, milliseconds: milliseconds, at: effects.now)
             failed += effects.send(repair, to: reclaimed, purpose: purpose).failed
@@ -131,7 +134,14 @@ extension LockSession {
     private mutating func repairIfDue(effects: inout Effects) {
         guard let repair = repairs.takeDue(for: machine.lease, keys: keys, at: &effects.context) else { return }
         let command = renewalCommand(Verb.repair, milliseconds: repair.milliseconds, at: effects.now)
-        machine.recordSent(to: effects.send(command, to: repair.nodes, purpose: .repair(id, round: keys.round)).asked)
+        let sent = effects.send(command, to: repair.nodes, purpose: .repair(id, round: keys.round))
+        machine.recordSent(to: sent.asked)
+        // The work of a minimum hold waits for this repair, so repeat it as soon as the node takes one.
+        guard request.minimumHold != nil else { return }
+        for case (_, .quarantined(let quarantine, _)) in sent.failed {
+            repairs.advance(
+                to: max(quarantine.since + effects.policy.quarantine.attemptLimit, effects.now + .milliseconds(1)))
+        }
     }
 
     mutating func recordRepair(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) {

@@ -5,6 +5,7 @@ extension LockSession {
     mutating func release(effects: inout Effects) {
         precondition(!machine.isUndecided, "cannot release a lock that is still being acquired")
         guard machine.canRelease else { return }
+        if let adoption { releaseTicket(adoption, effects: &effects) }
         let targets = machine.beginRelease(at: effects.context)
         refuseExtensions(.released, effects: &effects)
         minimumHold.beginRelease(
@@ -14,6 +15,7 @@ extension LockSession {
             leaveQueues(effects: &effects)
         } else {
             command.entry = queue?.leavingEntry
+            // A process with the ticket may be extending the key.
             command.isForeign = adoption != nil
         }
         let sent = effects.send(command, to: targets, purpose: .release(id))
@@ -84,6 +86,11 @@ extension LockSession {
     /// Ends the session without releasing the keys, so that another process can adopt the lease.
     mutating func detach(effects: inout Effects) {
         guard machine.isHeld else { return effects.answer(.detached(id, wasHeld: false)) }
+        if adoption != nil { handBack(on: machine.attempt.asked, effects: &effects) }
+        leaveKeys(effects: &effects)
+    }
+
+    private mutating func leaveKeys(effects: inout Effects) {
         refuseExtensions(.released, effects: &effects)
         leaveQueues(effects: &effects)
         machine.end()
@@ -97,7 +104,7 @@ extension LockSession {
     mutating func drop(effects: inout Effects) {
         let minimumHoldEnd = machine.lease.start + (request.minimumHold ?? .zero)
         if machine.isHeld, minimumHoldEnd <= keys.latest.expiry {
-            detach(effects: &effects)
+            leaveKeys(effects: &effects)
         } else {
             release(effects: &effects)
         }

@@ -57,7 +57,13 @@ struct LockSession: Sendable {
     /// Builds a command with this session's key and the owner ID of its latest attempt.
     func command(_ verb: Verb) -> Command {
         precondition(machine.attempt.number > 0, "a request has no owner ID before its first attempt")
-        return Command(.verb(verb), key: request.key, ownerID: machine.attempt.ownerID, mode: request.mode)
+        var command = Command(.verb(verb), key: request.key, ownerID: machine.attempt.ownerID, mode: request.mode)
+        // Each renewal of an adopter also takes over the keys that have missed the adoption, or forgotten it.
+        if let adoption, command.isExtension || verb == .release(keeping: .ticket) {
+            command.ticket = adoption.ownerID
+            command.scriptMode = .source
+        }
+        return command
     }
 
     /// Whether this session still needs a command that was queued while the node had no connection.

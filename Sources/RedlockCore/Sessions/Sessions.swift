@@ -41,7 +41,9 @@ extension Sessions {
     ) {
         let index = table.begin(session, request: request, at: effects.context)
         guard !effects.batch.isShuttingDown else { return table[index].abandon(.shutDown, effects: &effects) }
-        followUp(table[index].adopt(adoption, effects: &effects), of: index, effects: &effects)
+        table[index].adoption = adoption
+        table[index].updateOutageAllowance(effects)
+        beginAttempt(index, effects: &effects)
     }
 
     mutating func cancel(_ session: SessionID, effects: inout Effects) {

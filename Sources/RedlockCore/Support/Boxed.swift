@@ -1,13 +1,13 @@
 /// Stores a large optional value on the heap, so that it occupies only one word in a type that has many instances or is
 /// often copied. Each change allocates, so use this wrapper for values that rarely change.
 @propertyWrapper
-enum Boxed<Value: Sendable>: Sendable {
+package enum Boxed<Value: Sendable>: Sendable {
     case empty
     indirect case full(Value)
 
-    init(wrappedValue: Value?) { self = wrappedValue.map(Self.full) ?? .empty }
+    package init(wrappedValue: Value?) { self = wrappedValue.map(Self.full) ?? .empty }
 
-    var wrappedValue: Value? {
+    package var wrappedValue: Value? {
         get { if case .full(let value) = self { value } else { nil } }
         set { self = Boxed(wrappedValue: newValue) }
     }

@@ -149,6 +149,27 @@ extension Script {
         return state == 1 and redis.call('PEXPIRE', KEYS[1], ARGV[2]) or state
         """)
 
+    /// Passes the lock key from a ticket to its adopter, or back, and extends it as ``extend`` does.
+    ///
+    /// - KEYS: the lock key.
+    /// - ARGV: the new value of the lock; the owner ID that it replaces; the TTL in ms, or 0 to keep the expiry.
+    /// - Returns 1 if the key has the new owner, and 0 if it is missing. For another owner, returns a list of its ID.
+    package static let pass = Script(
+        """
+        \(keyHelpers)
+        \(ownershipHelpers)
+        local value = readKey(KEYS[1])
+        if not value then
+            return 0
+        elseif ownerOf(value) == ARGV[2] then
+            redis.call('SET', KEYS[1], ARGV[1], 'PX', math.max(redis.call('PTTL', KEYS[1]), 1))
+        elseif ownerOf(value) ~= ownerOf(ARGV[1]) then
+            return {ownerOf(value)}
+        end
+        prolong(KEYS[1], ARGV[3])
+        return 1
+        """)
+
     /// Lua functions that check the owner of lock keys and extend their TTL. Requires ``keyHelpers``, and the owner ID
     /// in `ARGV[1]`.
     static let ownershipHelpers = """

@@ -89,6 +89,10 @@ enum MySQLStatements {
             ["UPDATE redlock SET expires = GREATEST(expires, \(end(milliseconds))) WHERE \(own(key, ownerID: ownerID))"]
         case .shorten(let key, let ownerID, let milliseconds):
             ["UPDATE redlock SET expires = \(end(milliseconds)) WHERE \(own(key, ownerID: ownerID))"]
+        case .pass(let key, let ownerID, let next, let label):
+            [
+                "UPDATE redlock SET owner = '\(next)', holder = \(literal(label.utf8)) WHERE \(own(key, ownerID: ownerID))"
+            ]
         case .raise(let key, let ownerID, let token):
             // If the key has no fencing counter, use the low-water mark (in the row with the empty key). Read that row
             // through a derived table, because a subquery cannot read the table that is being updated.
@@ -132,6 +136,9 @@ enum MySQLStatements {
             [clock]
         case .serverInfo:
             serverInfo(isMariaDB: isMariaDB)
+        case .standbys:
+            // No user can read the position of a replica here.
+            ["SELECT 1 FROM DUAL WHERE FALSE"]
         case .heldCommits:
             ["SELECT 1 FROM information_schema.processlist WHERE state LIKE 'Waiting for semi-sync ACK%' AND time >= 3"]
         case .replaceMarker(let text, let earlier):
@@ -241,8 +248,9 @@ enum MySQLStatements {
             WHEN NOT (SELECT GROUP_CONCAT(column_name, COALESCE(sub_part, '')) FROM information_schema.statistics \(table)
             AND index_name = 'PRIMARY') <=> 'resource' THEN '\(SQLServer.keyMissing)' END,
             CONCAT(@@read_only) NOT IN ('0', 'OFF'), owner, holder, \(microseconds("UTC_TIMESTAMP(6)")),
-            @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
-            AND (NOT @@log_bin OR @@sync_binlog = 1),
+            CASE WHEN @@innodb_flush_log_at_trx_commit NOT IN (1, 3) THEN 'innodb_flush_log_at_trx_commit = 1'
+            WHEN CONCAT(@@innodb_doublewrite) IN ('0', 'OFF', 'DETECT_ONLY') THEN 'innodb_doublewrite = ON'
+            WHEN @@log_bin AND @@sync_binlog <> 1 THEN 'sync_binlog = 1' END,
             CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port, UNIX_TIMESTAMP() - uptime),
             NULLIF(galera, '')
             FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,

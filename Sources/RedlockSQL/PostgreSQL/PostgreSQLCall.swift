@@ -35,6 +35,8 @@ extension SQLStatement {
             return [.prepared(.take, parameters)]
         case .extend(let key, let ownerID, let milliseconds): return own(.extend, key, ownerID, milliseconds)
         case .shorten(let key, let ownerID, let milliseconds): return own(.shorten, key, ownerID, milliseconds)
+        case .pass(let key, let ownerID, let next, let label):
+            return [.prepared(.pass, [.bytes(key), .text(ownerID.description), .text(next.description), .text(label)])]
         case .raise(let key, let ownerID, let token): return own(.raise, key, ownerID, token)
         case .state(let key): return [.prepared(.state, [.bytes(key)])]
         case .clear(let key, let ownerID):
@@ -62,6 +64,7 @@ extension SQLStatement {
         case .counter(let key): return [.prepared(.counter, [.bytes(key)])]
         case .clock: return [.prepared(.clock, [])]
         case .serverInfo: return [.prepared(.serverInfo, [])]
+        case .standbys: return [.text(PostgreSQLStatements.standbys)]
         case .heldCommits: return PostgreSQLStatements.heldCommits.map { .text($0) }
         case .clean(let cursor, let horizon):
             return [

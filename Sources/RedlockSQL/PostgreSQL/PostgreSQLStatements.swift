@@ -12,6 +12,7 @@ struct PostgreSQLStatements {
         case take
         case extend
         case shorten
+        case pass
         case raise
         case state
         case clear
@@ -56,6 +57,8 @@ struct PostgreSQLStatements {
             changeOwn("expires = greatest(expires, \(end("$3::bigint")))") + "TABLE changed"
         case .shorten:
             changeOwn("expires = \(end("$3::bigint"))") + "TABLE changed"
+        case .pass:
+            changeOwn("owner = $3::text, holder = $4::text") + "TABLE changed"
         case .raise:
             changeOwn("fencing_token = $3::bigint", if: "\(Self.lasts) AND \(highest) < $3") + "TABLE changed"
         case .state:
@@ -224,6 +227,21 @@ struct PostgreSQLStatements {
         """,
     ]
 
+    /// The query of ``SQLStatement/standbys``.
+    ///
+    /// Every user can read the position of a replication slot, but only a monitoring role that of a standby without
+    /// one. A backup program streams the log too, and reports no position until a file is full. It is known by a
+    /// temporary slot, by its name, or by replaying nothing. Only a server with a standby is asked for the end of its
+    /// log, because managed servers may deny that.
+    static let standbys = """
+        WITH sender AS (SELECT * FROM pg_stat_get_wal_senders()),
+        standby AS (SELECT least(slot.restart_lsn, CASE WHEN replay_lsn IS NOT NULL THEN flush_lsn END) AS position
+        FROM sender CROSS JOIN pg_stat_get_activity(sender.pid) activity
+        LEFT JOIN pg_get_replication_slots() slot ON slot.active_pid = sender.pid AND NOT slot.temporary
+        WHERE activity.datid IS NULL AND activity.application_name !~ '^(pg_receivewal|pg_basebackup|barman|wal-?g)')
+        SELECT pg_current_wal_flush_lsn() - '0/0', min(position) - '0/0' FROM standby HAVING count(position) > 0
+        """
+
     /// The advice that error messages give if the user lacks a permission.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
 
@@ -294,7 +312,8 @@ struct PostgreSQLStatements {
         (pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription_rel JOIN pg_subscription feed
         ON feed.oid = srsubid WHERE srrelid = own.oid AND feed.subenabled))::int,
         line.owner, line.holder, \(microseconds("clock_timestamp()")),
-        (current_setting('fsync')::bool AND current_setting('full_page_writes')::bool)::int,
+        CASE WHEN NOT current_setting('fsync')::bool THEN 'fsync = on'
+        WHEN NOT current_setting('full_page_writes')::bool THEN 'full_page_writes = on' END,
         concat_ws('.', system_identifier, (SELECT oid FROM pg_database WHERE datname = current_database()), own.oid,
         \(Self.timeline)),
         concat_ws(':', system_identifier, current_setting('port'), \(microseconds("pg_postmaster_start_time()"))), NULL

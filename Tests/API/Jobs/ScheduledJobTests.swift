@@ -45,6 +45,22 @@ struct ScheduledJobTests {
         }
     }
 
+    @Test(
+        "a process that is over an hour from the clocks of a quorum runs no job, until they agree",
+        arguments: [(-7_200, "2 h 0 min ahead of"), (3_900, "1 h 5 min behind")])
+    func wrongClock(seconds: Int, words: String) async throws {
+        nodes[0].setClock(ahead: .seconds(seconds))
+        let instance = try start()
+        #expect(await after(seconds: 61) == ["Succeeded 31"])
+        nodes[1].setClock(ahead: .seconds(seconds))
+        await clock.advance(by: .seconds(400))
+        #expect(events.withLock { !$0.isEmpty && $0.allSatisfy { $0.reason?.contains(words) == true } })
+        await after(seconds: 0)
+        nodes[1].setClock(ahead: .seconds(-seconds))
+        #expect(await after(seconds: 100).last == "Succeeded 36")
+        await instance.stop()
+    }
+
     @Test("a failing run gets three attempts across all instances, with backoff, and the schedule continues")
     func failures() async throws {
         let delays = Locked<[Duration]>([])

@@ -22,7 +22,7 @@ struct KeyDurabilityTests {
     @Test("A node needs the key and a disk, and must not evict")
     mutating func conditions() {
         let results = [
-            isKept(hasKey: false), isKept(.never), isKept { $0.evictionPolicy = "volatile-lru" },
+            isKept(hasKey: false), isKept(.never("")), isKept { $0.evictionPolicy = "volatile-lru" },
             isKept { $0.replicas = .init(following: 0, lagging: 1) }, isKept(),
         ]
         #expect(results == [false, false, false, false, true])
@@ -31,8 +31,8 @@ struct KeyDurabilityTests {
     @Test("With a sync every second, the key is on disk if no sync runs at two times that are 1.2 s apart")
     mutating func everySecond() {
         let results = [
-            isKept(.pending, at: 0), isKept(.everySecond, at: 100), isKept(.everySecond, at: 1_299),
-            isKept(.pending, at: 1_300), isKept(.everySecond, at: 1_300),
+            isKept(.pending(""), at: 0), isKept(.everySecond, at: 100), isKept(.everySecond, at: 1_299),
+            isKept(.pending(""), at: 1_300), isKept(.everySecond, at: 1_300),
         ]
         #expect(results == [false, false, false, false, true])
     }
@@ -43,6 +43,23 @@ struct KeyDurabilityTests {
         _ = isKept(.everySecond, at: 100, hasKey: isRestart) { $0.incarnation = isRestart ? "b" : "a" }
         let results = [1_200, 2_400].map { isKept(.everySecond, at: $0) }
         #expect(results == [false, true])
+    }
+
+    @Test("The server must confirm the offset at which the key was first seen")
+    mutating func confirmed() {
+        let results = [(50, -1), (60, 49), (70, 50)].map { written, synced in
+            isKept(.confirmed(upTo: Int64(synced))) { $0.persistence?.writtenOffset = Int64(written) }
+        }
+        #expect(results == [false, false, true])
+    }
+
+    @Test("A replica that reports no position rules the node out, so that nobody retries")
+    mutating func withoutPosition() {
+        var info = ServerInfo()
+        info.persistence = .init(.everyWrite)
+        info.persistence?.replicatedOffset = nil
+        let state = node.observe(info, hasKey: true, askedAt: .distantPast, answeredAt: .distantPast)
+        #expect(state == .never("the server does not say which keys its replicas have"))
     }
 
     @Test("Replicas must reach the offset at which the key was first seen")

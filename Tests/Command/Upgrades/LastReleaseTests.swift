@@ -36,7 +36,7 @@ struct LastReleaseTests {
         let script = TextFile.path(of: "\(LeftData.folder)/leave-data")
         let left = try await Programs.run(["env", "REDLOCK_NODES=\(url)", script, old])
         try #require(left.status == .exited(0), "\(left.lines)")
-        try await LeftData(url: url, ticket: #require(left.lines.last)).expectWhole()
+        try await LeftData(url: url, tickets: left.lines.suffix(2)).expectWhole()
 
         let turns = """
             for round in $(seq \(Self.rounds)); do for redlock; do

@@ -1,3 +1,4 @@
+import Redlock
 import RedlockHost
 import RedlockTestSupport
 import Testing
@@ -9,7 +10,8 @@ struct LeftData {
     static let folder = "Tests/Command/Upgrades/Fixtures"
 
     let url: String
-    let ticket: String
+    /// The ticket of `adopted`, unless the build is too old, and that of `deploy`.
+    let tickets: [String]
     var hasJobs = true
 
     /// Expects that this build finds all of it.
@@ -21,10 +23,19 @@ struct LeftData {
                 outcome.status == .exited(code) && (part.isEmpty || text.contains(part)), "\(line): \(outcome)",
                 sourceLocation: sourceLocation)
         }
+        let ticket = try #require(tickets.last)
         let token = ticket.split(separator: ".")[3]
         try await expect("status deploy", exits: 0, saying: String(token))
         // The same client has left that counter within a minute of the ticket's.
         try await expect("status --json fenced", exits: 1, saying: "\"fencing_token\":\(token.prefix(6))")
+        for adopted in tickets.dropLast() {
+            try await expect("run -n adopted -- true", exits: 75)
+            try await expect("extend \(adopted)", exits: 0)
+            try await expect("release \(adopted)", exits: 0)
+        }
+        let redlock = try Redlock.forTest([url])
+        _ = try await redlock.adopt(#require(LeaseTicket(ticket))).detach()
+        await redlock.shutdown()
         try await expect("run -n hold -- true", exits: 75)
         try await expect("run -n deploy -- true", exits: 75)
         try await expect("extend \(ticket)", exits: 0)
@@ -42,14 +53,14 @@ struct LeftData {
 struct Dump {
     /// The time of the dump, in seconds since 1970.
     let time: Int64
-    let ticket: String
+    let tickets: [String]
     let lines: [String]
 
     init(_ name: String) throws {
         let all = TextFile.lines(of: "\(LeftData.folder)/\(name)").filter { !$0.isEmpty }
         let head = try #require(all.first).split(separator: " ")
         time = try #require(Int64(head[1]))
-        ticket = String(head[2])
+        tickets = head[2...].map(String.init)
         lines = Array(all.dropFirst())
     }
 }

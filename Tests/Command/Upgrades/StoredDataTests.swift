@@ -31,21 +31,21 @@ struct StoredDataTests {
         try #require(outcome.status == .exited(0), "\(outcome.lines)")
     }
 
-    @Test("The keys of 0.1.0 on Redis")
-    func redis() async throws {
+    @Test("The keys of each release on Redis", arguments: ["82e0f0aa", "ec737492"])
+    func redis(of commit: String) async throws {
         let cluster = try await startCluster(nodes: 1)
-        let dump = try Dump("82e0f0aa-redis.txt")
+        let dump = try Dump("\(commit)-redis.txt")
         let client = "redis-cli -e -p \(cluster.nodes[0].port)"
         try await load(dump, by: #"\#(client) -x SET "$key"; [ "$ttl" = -1 ] || \#(client) EXPIRE "$key" "$ttl""#)
         try await adopt(cluster.urls[0])
-        try await LeftData(url: cluster.urls[0], ticket: dump.ticket).expectWhole()
+        try await LeftData(url: cluster.urls[0], tickets: dump.tickets).expectWhole()
     }
 
     #if Etcd
-    @Test("The keys of 0.1.0 on etcd")
-    func etcd() async throws {
+    @Test("The keys of each release on etcd", arguments: ["82e0f0aa", "ec737492"])
+    func etcd(of commit: String) async throws {
         let server = try await EtcdServer.start(isInitialized: false)
-        let dump = try Dump("82e0f0aa-etcd.txt")
+        let dump = try Dump("\(commit)-etcd.txt")
         // The ID of a lease is part of the format: it encodes the TTL.
         for words in dump.lines.map({ $0.split(separator: " ").map(String.init) }) where words[3] != "0" {
             _ = try? server.ask(
@@ -54,25 +54,25 @@ struct StoredDataTests {
         try await load(
             dump, by: #"etcdctl --endpoints 127.0.0.1:\#(server.port) put --lease "$(printf %x "$lease")" "$key""#)
         try await adopt(server.url)
-        try await LeftData(url: server.url, ticket: dump.ticket).expectWhole()
+        try await LeftData(url: server.url, tickets: dump.tickets).expectWhole()
     }
     #endif
 
     #if PostgreSQL || MySQL
     @Test(
         "Each version of the table, after `redlock init`", arguments: SQLStore.allCases,
-        ["dd6d4f9", "5ecdf99b", "82e0f0aa"])
+        ["dd6d4f9", "5ecdf99b", "82e0f0aa", "ec737492"])
     func table(on store: SQLStore, of commit: String) async throws {
         let (server, dump) = try await store.start(withTableOf: commit)
         let rows = try server.lockRows()
         // A quarantine would replace the marker before it has been checked.
         let outcome = try await CLI.run(["init", "--quarantine", "off"], on: [server.url(user: SQLUser.admin.login)])
         #expect(outcome.status == .exited(0), "\(outcome.lines)")
-        #expect(outcome.lines.joined().contains("was migrated") == (commit != "82e0f0aa"))
+        #expect(outcome.lines.joined().contains("was migrated") == ["dd6d4f9", "5ecdf99b"].contains(commit))
         #expect(try server.lockRows() == rows)
         let isFirstVersion = commit == "dd6d4f9"
         try await adopt(server.url, withMarker: isFirstVersion ? .lostData : .declaredEmpty)
-        try await LeftData(url: server.url, ticket: dump.ticket, hasJobs: !isFirstVersion).expectWhole()
+        try await LeftData(url: server.url, tickets: dump.tickets, hasJobs: !isFirstVersion).expectWhole()
     }
     #endif
 

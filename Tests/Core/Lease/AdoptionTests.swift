@@ -43,7 +43,7 @@ struct AdoptionTests {
             script.advance(by: .seconds(9))
             let lock = script.adopt(ownerID, fencingToken: 42)
             #expect(script.unanswered(0).map(\.operation) == [.verb(.extend(milliseconds: 10_000))])
-            #expect(script.unanswered(0).first?.scriptMode == .source, "its only attempt has no time to load a script")
+            #expect(script.unanswered(0).first?.scriptMode == .source, "its script is rarely loaded")
             script.serve(0)
             #expect(!isGranted(lock, script))
             script.serve(1)
@@ -111,6 +111,34 @@ struct AdoptionTests {
             #expect(isGranted(second, script))
             script.release(second)
             serve(script)
+        }
+    }
+
+    @Test("An adopter that gives up hands its keys back for the next")
+    func handedBack() throws {
+        try play { script in
+            let ownerID = try detached(script)
+            let rival = script.adopt(ownerID)
+            script.serve(1)
+            script.cancel(rival)
+            let lock = script.adopt(ownerID)
+            script.run(for: .seconds(1))
+            #expect(script.operations(1).contains(.verb(.release(keeping: .ticket))) && isGranted(lock, script))
+            script.release(lock)
+            script.run()
+        }
+    }
+
+    @Test("A dropped adopter does not hand its keys back, because its work may be running")
+    func dropped() throws {
+        try play { script in
+            let ownerID = try detached(script)
+            let first = script.adopt(ownerID)
+            serve(script)
+            script.handle(.drop(first))
+            let second = script.adopt(ownerID)
+            serve(script)
+            #expect(refusal(of: second, script)?.reason == .heldByAnother)
         }
     }
 

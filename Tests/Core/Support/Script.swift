@@ -557,8 +557,10 @@ extension Script {
             return .granted
         case .extend(let milliseconds):
             guard let held else { return .missing }
-            guard held.ownerID == command.ownerID else { return .refused() }
-            nodes[node].keys[command.key]!.expiry = max(held.expiry, now + .milliseconds(milliseconds))
+            guard [command.ownerID, command.ticket].contains(held.ownerID) else {
+                return .refused(owner: command.ticket == nil ? .anonymous : held.ownerID)
+            }
+            nodes[node].keys[command.key] = (command.ownerID, max(held.expiry, now + .milliseconds(milliseconds)))
             return .granted
         case .repair(let milliseconds):
             guard held == nil || held!.ownerID == command.ownerID else { return .refused() }
@@ -570,6 +572,11 @@ extension Script {
             nodes[node].keys[command.key] = nil
             publish(command, .free, on: node)
             return .released
+        case .release(.ticket):
+            guard let held else { return .missing }
+            guard [command.ownerID, command.ticket].contains(held.ownerID) else { return .refused() }
+            nodes[node].keys[command.key]!.ownerID = command.ticket!
+            return .granted
         case .release(.lock(let milliseconds)):
             guard held?.ownerID == command.ownerID else {
                 return held == nil ? .missing : .refused()

@@ -344,16 +344,8 @@ struct EtcdTests {
         let server = try await EtcdServer.start()
         let clients = try (0..<16).map { _ in try Redlock.forTest([server.url]) }
         let ticket = try await clients[0].acquire("resource", ttl: Self.ttl, waitingUpTo: .zero).detach()
-        // An adoption may take only 3 s, which 16 contenders can exceed on a busy machine. An extension has more time.
-        var leases: [Redlock.Lease] = []
-        for client in clients { leases.append(try await client.extend(ticket, autoRenew: false)) }
         try await withThrowingTaskGroup { group in
-            for lease in leases {
-                group.addTask {
-                    for _ in 0..<2 { try await lease.extend() }
-                    _ = try await lease.detach()
-                }
-            }
+            for client in clients { group.addTask { for _ in 0..<2 { try await client.extend(ticket) } } }
             try await group.waitForAll()
         }
         for client in clients { await client.shutdown() }
@@ -379,10 +371,7 @@ struct EtcdTests {
         for (index, name) in names.enumerated() where burden == .manyHolders {
             held.append(try await rival.acquire(name, ttl: Self.ttl - .seconds(index), waitingUpTo: .zero))
         }
-        let ticket = try await rival.acquire("shared", ttl: Self.ttl, waitingUpTo: .zero).detach()
-        let (ours, theirs) = (
-            try await redlock.extend(ticket, autoRenew: false), try await rival.extend(ticket, autoRenew: false)
-        )
+        let theirs = try await rival.acquire("shared", ttl: Self.ttl, waitingUpTo: .zero)
         let other = try await redlock.acquire("other", ttl: Self.ttl, waitingUpTo: .seconds(60))
         // A vote has 4 s, which is five round trips.
         proxy.change(0) { $0.delay = 400_000_000 }
@@ -390,7 +379,7 @@ struct EtcdTests {
             defer { group.cancelAll() }
             if burden == .contendedExtension {
                 group.addTask { while !Task.isCancelled { try await theirs.extend() } }
-                group.addTask { while !Task.isCancelled { _ = try? await ours.extend() } }
+                group.addTask { while !Task.isCancelled { try? await redlock.extend(LeaseTicket(theirs)) } }
             }
             for (index, name) in names.enumerated() where burden != .contendedExtension {
                 let ttl = Self.ttl - .seconds(burden == .manyLifetimes ? index + 1 : 0)
@@ -401,7 +390,7 @@ struct EtcdTests {
             for _ in 0..<3 { try await other.extend() }
         }
         proxy.change(0) { $0.delay = 0 }
-        for lease in held + [other, ours, theirs] { await lease.release() }
+        for lease in held + [other, theirs] { await lease.release() }
         for client in [redlock, rival] { await client.shutdown() }
     }
 
@@ -435,12 +424,11 @@ struct EtcdTests {
 
     @Test("A lock survives the crash of each etcd member other than the one in the client's URL")
     func members() async throws {
-        let members = try await onOwnThread { Result { try EtcdServer.startedMembers(3) } }.get()
-        try await initialize([members[0].url])
+        let members = try await EtcdServer.startMembers(3)
         let (redlock, events) = try Redlock.observed([members[0].url]) { $0.nodeTimeout = .seconds(5) }
         let (waiter, _) = try Redlock.observed([members[0].url])
         await events.nodesConnected(1)
-        let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
+        let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
         for member in members.dropFirst() {
             // One of the three may be gone. If it led the others, they choose another leader.
             await onOwnThread { member.kill() }

@@ -249,8 +249,7 @@ struct PostgreSQLIdentityTests {
 struct EtcdIdentityTests {
     @Test("Two URLs of one etcd cluster have one vote, and a URL that mixes two clusters is refused")
     func members() async throws {
-        let members = try await onOwnThread { try EtcdServer.startedMembers(2) }
-        try await initialize([members[0].url])
+        let members = try await EtcdServer.startMembers(2)
         let (redlock, events) = try Redlock.observed(members.map(\.url))
         await events.nodesConnected(2)
         #expect(await redlock.health.voting == 1)
@@ -264,8 +263,7 @@ struct EtcdIdentityTests {
     /// Slow: the members elect leaders.
     @Test("A lock survives a hang of any one member of its etcd cluster")
     func hungMember() async throws {
-        let members = try await onOwnThread { try EtcdServer.startedMembers(3) }
-        try await initialize([members[0].url])
+        let members = try await EtcdServer.startMembers(3)
         let url = "etcd://" + members.map(\.name).joined(separator: ",")
         let (redlock, events) = try Redlock.observed([url]) { $0.nodeTimeout = .milliseconds(250) }
         let lease = try await redlock.acquire("held", ttl: .seconds(600), waitingUpTo: .seconds(60))

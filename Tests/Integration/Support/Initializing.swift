@@ -1,6 +1,7 @@
 import RedlockAdmin
 import RedlockIO
 import RedlockRedis
+import RedlockServers
 import RedlockTestSupport
 
 /// Declares nodes of any store empty, as `redlock init --never-used` does, so that they grant at once with the
@@ -19,3 +20,14 @@ func initialize(_ urls: [String], keyPrefix: String = "", partitions: Int = 1) a
         }
     }
 }
+
+#if Etcd
+extension EtcdServer {
+    /// Starts the members of one cluster, and declares it empty. On a busy machine, it may be electing a leader.
+    static func startMembers(_ count: Int) async throws -> [EtcdServer] {
+        let members = try await onOwnThread { Result { try startedMembers(count) } }.get()
+        try await eventually("it has a leader") { (try? await initialize([members[0].url])) != nil }
+        return members
+    }
+}
+#endif

@@ -154,7 +154,21 @@ extension Story {
             verbs += Array(repeating: .raise(to: Self.firstToken + number), count: 2)
         }
         if take.mode == .exclusive { verbs.append(.release(keeping: .lock(milliseconds: ttl))) }
+        guard take.mode != .exclusive || random.next() % 5 > 0 else { return passing(take, ttl: ttl, &random) }
         return Command(.verb(random.choose(verbs)), key: take.key, ownerID: take.ownerID, mode: take.mode)
+    }
+
+    /// An adopter's renewal, or its return of the key. One of the two owner IDs is that of `take`.
+    private func passing(_ take: Command, ttl: Int64, _ random: inout SplitMix64) -> Command {
+        let verb: Verb = random.choose([.extend(milliseconds: ttl), .release(keeping: .ticket)])
+        let ownerIDs = [
+            take.ownerID, random.choose(takes.filter { $0.key == take.key && $0.mode == .exclusive }).ownerID,
+        ]
+        .shuffled(using: &random)
+        var command = Command(.verb(verb), key: take.key, ownerID: ownerIDs[0])
+        command.ticket = ownerIDs[0] == ownerIDs[1] ? OwnerID(number: 1) : ownerIDs[1]
+        command.scriptMode = .source
+        return command
     }
 }
 

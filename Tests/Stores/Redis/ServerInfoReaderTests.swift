@@ -26,38 +26,50 @@ struct ServerInfoReaderTests {
         #expect(try serverInfo(Self.primary + "master_replid2:0000\r\n", marker: .text("text")) == expected)
     }
 
+    private func persistence(_ fields: String, settings: [String] = [], config: Reply? = nil) -> ServerInfo.Persistence
+    {
+        let replies = Array(repeating: Reply.null, count: 7) + [config ?? .list(settings.map(Reply.text))]
+        return ServerInfo.Persistence(
+            InfoText(fields.split(separator: " ").joined(separator: "\r\n")), replies: replies)
+    }
+
     @Test(
         "The append-only file keeps a write at once, within a second, or not yet",
         arguments: [
-            ("aof_enabled:0", "always", .never), ("", nil, .never), ("aof_enabled:1", "no", .never),
-            ("aof_enabled:1", "always", .everyWrite), ("aof_enabled:1", "everysec", .everySecond),
-            ("aof_enabled:1", nil, .everySecond), ("aof_enabled:1 aof_pending_bio_fsync:1", "everysec", .pending),
-            ("aof_enabled:1 aof_last_write_status:err", "always", .pending),
-            ("aof_enabled:1 aof_rewrite_in_progress:1 aof_last_rewrite_time_sec:-1", "always", .pending),
-            ("aof_enabled:1 aof_rewrite_scheduled:1 aof_last_rewrite_time_sec:-1", "always", .pending),
-            ("aof_enabled:1 aof_rewrite_in_progress:1 aof_last_rewrite_time_sec:4", "always", .everyWrite),
-        ] as [(String, String?, ServerInfo.Persistence.DiskSync)])
-    func diskSync(fields: String, fsync: String?, expected: ServerInfo.Persistence.DiskSync) {
-        let settings: [Reply] = fsync.map { [.text("appendfsync"), .text($0)] } ?? []
-        let info = InfoText(fields.split(separator: " ").joined(separator: "\r\n"))
-        #expect(ServerInfo.Persistence(info, settings: settings).diskSync == expected)
+            ("aof_enabled:0", "always", "never"), ("", nil, "never"), ("aof_enabled:1", "no", "never"),
+            ("aof_enabled:1", "always", "everyWrite"), ("aof_enabled:1", "everysec", "everySecond"),
+            ("aof_enabled:1", nil, "never"), ("aof_enabled:1 aof_pending_bio_fsync:1", "everysec", "pending"),
+            ("aof_enabled:1 aof_last_write_status:err", "always", "pending"),
+            ("aof_enabled:1 aof_rewrite_in_progress:1 aof_last_rewrite_time_sec:4", "always", "pending"),
+            ("aof_enabled:1 aof_rewrite_scheduled:1 aof_last_rewrite_time_sec:0", "always", "pending"),
+            ("aof_enabled:1 aof_buffer_length:70", "always", "everySecond"),
+        ] as [(String, String?, String)])
+    func diskSync(fields: String, fsync: String?, expected: String) {
+        let diskSync = persistence(fields, settings: fsync.map { ["appendfsync", $0] } ?? []).diskSync
+        #expect("\(diskSync)".hasPrefix(expected))
+    }
+
+    @Test(
+        "`appendonly` is advised only where the server has that setting",
+        arguments: [(Reply.error("NOPERM no"), true), (.error("ERR unknown command"), false), (.list([]), false)])
+    func advice(config: Reply, isAdvised: Bool) {
+        #expect("\(persistence("aof_enabled:0", config: config).diskSync)".contains("appendonly") == isAdvised)
     }
 
     @Test("A snapshot holds the sync back only with no-appendfsync-on-rewrite", arguments: ["yes", "no"])
     func pausedSync(setting: String) {
-        let info = InfoText("aof_enabled:1\r\nrdb_bgsave_in_progress:1")
-        let settings = [Reply.text("no-appendfsync-on-rewrite"), .text(setting)]
-        #expect(
-            ServerInfo.Persistence(info, settings: settings).diskSync == (setting == "yes" ? .pending : .everySecond))
+        let settings = ["appendfsync", "everysec", "no-appendfsync-on-rewrite", setting]
+        let diskSync = persistence("aof_enabled:1 rdb_bgsave_in_progress:1", settings: settings).diskSync
+        #expect((diskSync == .everySecond) == (setting == "no"))
     }
 
-    @Test("The slowest replica that is online gives the replicated offset")
+    @Test("The slowest replica that is online gives the replicated offset, unless one has none")
     func offsets() {
-        let info = InfoText(
-            "master_repl_offset:90\nconnected_slaves:3\nslave0:state=online,offset=80,lag=0\n"
-                + "slave1:state=online,offset=70,lag=0\nslave2:state=wait_bgsave,offset=0,lag=0")
-        let persistence = ServerInfo.Persistence(info, settings: [])
-        #expect(persistence.writtenOffset == 90 && persistence.replicatedOffset == 70)
+        let offsets = persistence(
+            "master_repl_offset:90 connected_slaves:3 slave0:state=online,offset=80,lag=0 "
+                + "slave1:state=online,offset=70,lag=0 slave2:state=wait_bgsave,offset=0,lag=0")
+        #expect(offsets.writtenOffset == 90 && offsets.replicatedOffset == 70)
+        #expect(persistence("connected_slaves:1 slave0:state=online,lag=0").replicatedOffset == nil)
     }
 
     @Test("A master_replid2 changes the server's identity")
@@ -72,10 +84,15 @@ struct ServerInfoReaderTests {
             ("", nil),
             ("connected_slaves:0 repl_backlog_active:1", .init(following: 0)),
             (
-                "connected_slaves:2 slave0:state=online,lag=0 slave1:state=online,lag=1,type=replica",
+                "connected_slaves:2 slave0:state=online,offset=1,lag=0 slave1:state=online,offset=1,lag=1,type=replica",
                 .init(following: 2)
             ),
-            ("connected_slaves:2 slave0:state=online,lag=0 slave1:state=online,lag=2", .init(following: 1, lagging: 1)),
+            (
+                "connected_slaves:2 slave0:state=online,offset=1,lag=0 slave1:state=online,offset=1,lag=2",
+                .init(following: 1, lagging: 1)
+            ),
+            // Dragonfly has no offset, and its lag counts records.
+            ("connected_slaves:1 slave0:state=online,lag=250", .init(following: 1)),
             ("connected_slaves:1 slave0:state=wait_bgsave,lag=0", .init(following: 0)),
             ("connected_slaves:1", .init(following: 0)),
         ] as [(String, ServerInfo.Replicas?)])

@@ -16,7 +16,7 @@ struct SQLNodeConnectionTests {
         let canListen = false
 
         static let serverInfo: [String?] = [
-            nil, "0", TableVersion.current.description, "", "1", "1", "server", "process", nil,
+            nil, "0", TableVersion.current.description, "", "1", nil, "server", "process", nil,
         ]
 
         init(_ handler: @escaping (SQLEvent) -> Void) {

@@ -28,7 +28,7 @@ struct ArrivalOrder: Monitor {
             || competitors.contains { $0.phase == .held }
         // Skip the check after an expiry, and for minimum holds, which end by expiry. Also skip semaphores: their
         // permits are granted in order, but several at a time.
-        guard !followsExpiry, ![.kept, .permits].contains(run.options.use(of: winner.resource)) else { return }
+        guard !followsExpiry, ![.kept, .permits, .handed].contains(run.options.use(of: winner.resource)) else { return }
         for other in competitors where other.client != winner.client && isInQueues(other, in: run) {
             findings.expect(
                 !run.isClearlyAhead(other, of: winner), .overtaking,

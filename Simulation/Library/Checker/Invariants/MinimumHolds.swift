@@ -13,7 +13,10 @@ struct MinimumHolds: Monitor {
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         switch event {
-        case .after(.work(let caller, .began)): if let lease = run.lease(of: caller) { worked.insert(lease.attempt) }
+        case .after(.work(let caller, .began)):
+            guard let lease = run.lease(of: caller) else { return }
+            checkMinority(before: lease, in: run, findings: &findings)
+            worked.insert(lease.attempt)
         case .after(.executed(let command)) where command.effect == .left:
             keptOn[command.attempt, default: NodeSet()].insert(command.node)
             findings.expect(
@@ -45,6 +48,24 @@ struct MinimumHolds: Monitor {
                 message: "\(lease.holder) was granted \(lease.lock), which \(run.name(hold.attempt)) was to keep until "
                     + Format.seconds(hold.until))
         default: break
+        }
+    }
+
+    /// Checks that work with a long hold does not begin while a node that the holder can reach has an earlier one.
+    private func checkMinority(before lease: ObservedLease, in run: RunState, findings: inout Findings) {
+        let length = lease.request.minimumHold ?? .zero
+        guard length.count > run[attempt: lease.attempt].ttl, !run.options.scripted else { return }
+        for node in run.clients[lease.client].nodes {
+            let since = lease.start - run.options.reconnectBound
+            guard run.nodes[node].isRunning, run.isQuiet(lease.client, node: node, since: since),
+                run[client: lease.client, node: node].readyAt < lease.start,
+                let key = run.nodes[node].liveKeys(lease.resource, at: run.now).first, worked.contains(key.attempt),
+                let earlier = run[attempt: key.attempt].lease.map({ run.leases[$0] }),
+                run.now < earlier.start + (earlier.request.minimumHold?.count ?? 0)
+            else { continue }
+            findings.violate(
+                .minimumHold,
+                message: "\(lease.holder) began its work while \(node: node) had the minimum hold of \(earlier.holder)")
         }
     }
 }

@@ -34,7 +34,7 @@ struct NoIdleLock: Monitor {
 
     private func isIdle(_ resource: Int, in run: RunState) -> Bool {
         // Skip resources with a minimum hold, which stay locked although they have no holder.
-        guard run.options.use(of: resource) != .kept,
+        guard ![.kept, .handed].contains(run.options.use(of: resource)),
             let first = run.callers.filter({ $0.waits(for: resource) }).min(by: { $0.ticket < $1.ticket }),
             !run.isHopeless(first)
         else { return false }

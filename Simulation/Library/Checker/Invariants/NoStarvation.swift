@@ -13,8 +13,8 @@ struct NoStarvation: Monitor {
             if other.client == lease.client, other.phase == .releasing { findings.marks.insert(.handedOver) }
             guard other.phase == .waiting else { continue }
             // Order applies only to callers that exclude each other. Callers that can share the lock, or that request
-            // different sets of resources, do not wait for each other.
-            if other.client == lease.client, lease.request.names == 0,
+            // different sets of resources, do not wait for each other. Nor does an adoption wait for its own lock.
+            if other.client == lease.client, lease.request.names == 0, run.options.use(of: resource) != .handed,
                 !Want(other.request.mode).canShare(with: Want(lease.request.mode))
             {
                 findings.expect(

@@ -22,7 +22,8 @@ struct OneWinner: Monitor {
         case .after(.refused(let index, _, wasOutvoted: true, _)):
             let caller = run.callers[index]
             let others = run.callers.filter { $0.resource == caller.resource && $0.phase != .idle }
-            guard run.options.use(of: caller.resource) != .kept, caller.request.maximumAttempts == nil,
+            guard ![.kept, .handed].contains(run.options.use(of: caller.resource)),
+                caller.request.maximumAttempts == nil,
                 !others.contains(where: \.hasKeys)
             else { return leave(caller.resource, at: run.now) }
             if leftAt[caller.resource, default: -Clock.never] + run.arrivalBound < caller.askedAt {

@@ -69,6 +69,15 @@ struct RunOnce: Monitor {
             else: "\(lease.holder) was told that its success is stored, but no quorum has the record")
     }
 
+    /// Checks that no run begins on a machine whose clock is hours away from that of every node.
+    private func checkClock(of lease: ObservedLease, in run: RunState, findings: inout Findings) {
+        guard run.anyFault.isQuiet(since: lease.start - run.options.livenessBound) else { return }
+        let wall = run.clients[lease.client].wall.reading(at: run.now)
+        findings.expect(
+            run.nodes.contains { abs($0.clock.reading(at: run.now) - wall) < 3_700 * Format.second }, .once,
+            else: "\(lease.holder) began a run although its clock is more than an hour wrong")
+    }
+
     private mutating func begin(_ number: Int64, under lease: ObservedLease, in run: RunState, findings: inout Findings)
     {
         var job = self[lease.resource, number]
@@ -81,6 +90,7 @@ struct RunOnce: Monitor {
             ?? job.leases.compactMap { run.excuse(forOverlapOf: $0, with: lease) }.first
         job.leases.append(lease)
         findings.countCheck(.once)
+        checkClock(of: lease, in: run, findings: &findings)
         if case .attempts(let count) = job.progress, count < SimulationOptions.jobAttempts {
             job.progress = .attempts(count + 1)
             return

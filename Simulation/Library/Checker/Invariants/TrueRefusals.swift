@@ -43,6 +43,8 @@ struct TrueRefusals: Monitor {
         // Skip semaphores if the number of attempts is limited, because the search for a free permit may then end
         // early. Only the simulator sets such a limit.
         guard options.maximumAttempts == 0 || options.use(of: caller.resource) != .permits else { return }
+        // An adoption is also refused if its ticket has ended.
+        guard options.use(of: caller.resource) != .handed else { return }
         let rivals = run.competitors(of: caller).filter { $0.phase == .waiting }
         let hadWaiter =
             rivals.contains(where: \.hasWait)

@@ -69,7 +69,7 @@ struct NodeTrust: Sendable {
         if let alias { return .sameServer(as: alias.first) }
         let isEarlyRepair =
             content.isOptionalRepair && sentAt < lossTracker.loss.noticedAt + policy.quarantine.attemptLimit
-        guard content.command.isAcquire || isEarlyRepair, let quarantine = quarantine(at: sentAt, policy: policy) else {
+        guard content.asksForGrant || isEarlyRepair, let quarantine = quarantine(at: sentAt, policy: policy) else {
             return nil
         }
         return lossTracker.writeError.map { .errorReply($0) } ?? .quarantined(quarantine, at: context.now)
@@ -88,7 +88,7 @@ struct NodeTrust: Sendable {
         if case .verb(.release) = operation { return alias.map { .failed(.sameServer(as: $0.first)) } ?? vote }
         // Ignore the grant if the node failed to store the `DataLossMarker`, even if the quarantine seems to be over. A
         // missing marker looks like a data loss, so the next probe will restart the quarantine.
-        if let error = lossTracker.writeError, content.command.isAcquire, vote.isOurs {
+        if let error = lossTracker.writeError, content.asksForGrant, vote.isOurs {
             return .failed(.errorReply(error))
         }
         guard let failure = reasonNotToCount(content, sentAt: sentAt, at: context),

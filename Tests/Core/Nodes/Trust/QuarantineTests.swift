@@ -245,13 +245,13 @@ struct QuarantineTests {
         }
     }
 
-    @Test("An adoption only renews keys, so it may take longer than an attempt")
+    @Test("An adoption has the time limit of any attempt")
     func slowAdoption() {
         RedlockCoreTests.play(nodes: 1) { script in
             let lock = script.adopt(OwnerID(number: 1))
             script.pause(for: .seconds(5))
             script.reply(0, .granted)
-            #expect(script.wasGranted(lock))
+            #expect(!script.wasGranted(lock))
         }
     }
 

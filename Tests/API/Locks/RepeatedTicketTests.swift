@@ -4,7 +4,7 @@ import RedlockTesting
 import Testing
 
 @Suite("A ticket that is delivered twice", .timeLimit(.minutes(2)), .throttled(.tasks))
-struct TicketClaimTests {
+struct RepeatedTicketTests {
     private let clock = ManualClock()
     private let nodes: InMemoryNodes
     private let first: Redlock
@@ -32,13 +32,24 @@ struct TicketClaimTests {
         #expect(nodes.allSatisfy { $0.keyCount == 0 })
     }
 
+    @Test("Of three adopters that start together, one gets the lease")
+    func together() async throws {
+        let clients = [first, second, try Redlock(nodes: nodes)]
+        for (index, node) in nodes.enumerated() { node.delay(by: .milliseconds(index)) }
+        let calls = clients.map { client in immediateTask { try? await client.adopt(ticket) } }
+        await clock.advance(by: .seconds(3))
+        var leases: [Lease] = []
+        for call in calls { if let lease = await call.value { leases.append(lease) } }
+        #expect(leases.count == 1)
+    }
+
     @Test("After the adopter has detached the lease, another process can adopt it")
     func passedOn() async throws {
         let next = try await first.adopt(ticket).detach()
-        #expect(try await second.adopt(next).release())
+        #expect(try await second.adopt(ticket).release() && next == ticket)
     }
 
-    @Test("The ticket of an adopter that is cut off expires before its claim", arguments: [nil, Duration.seconds(300)])
+    @Test("The ticket of an adopter that is cut off cannot be adopted again", arguments: [nil, Duration.seconds(300)])
     func cutOff(extension ttl: Duration?) async throws {
         let lease = try await first.adopt(ticket)
         await clock.advance(by: .seconds(4))
@@ -51,13 +62,13 @@ struct TicketClaimTests {
         #expect(await refusal(by: second) == .lost)
     }
 
-    @Test("An extension by the ticket also keeps the claim of an adopter that is away")
+    @Test("An extension by the ticket does not displace an adopter that is away")
     func extendedByTicket() async throws {
         let lease = try await first.adopt(ticket)
         nodes.cutOff(first)
         for _ in 0..<3 {
             await clock.advance(by: .seconds(20))
-            _ = try await second.extend(ticket, autoRenew: false).detach()
+            try await second.extend(ticket)
         }
         #expect(await refusal(by: second) == .heldByAnother)
         withExtendedLifetime(lease) {}
@@ -78,19 +89,38 @@ struct TicketClaimTests {
         #expect(try await second.adopt(ticket).release())
     }
 
-    @Test("An adopter that loses its claim is told to stop")
-    func lostClaim() async throws {
+    @Test("An adopter keeps others out of a ticket whose keys were extended beyond its TTL")
+    func extendedBeforeDetach() async throws {
+        let maker = try await first.acquire("long", waitingUpTo: .zero)
+        try await maker.extend(ttl: .seconds(600))
+        let ticket = try await maker.detach()
+        let late = try await first.adopt(ticket)
+        nodes.cutOff(first)
+        await clock.advance(by: .seconds(300))
+        #expect(await #expect(throws: RedlockError.self) { try await second.adopt(ticket) }?.code == .heldByAnother)
+        withExtendedLifetime(late) {}
+    }
+
+    @Test("An adopter takes over, and releases, the key of a node that has missed the adoption", arguments: [0, 6])
+    func missedAdoption(seconds: Int) async throws {
+        nodes[2].stop()
         let lease = try await first.adopt(ticket)
-        nodes.deleteKey("r:redlock-adopter-\(lease.id)")
-        await clock.advance(by: .seconds(6))
-        #expect(lease.loss?.code == .lost && lease.loss?.resource == "r")
-        await lease.release()
+        nodes[2].start()
+        await clock.advance(by: .seconds(seconds))
+        if seconds > 0 {
+            nodes[0].hang()
+            try await lease.extend()
+            nodes[0].resume()
+        }
+        #expect(await lease.release())
+        await clock.advance(by: .seconds(3))
+        #expect(nodes.allSatisfy { $0.keyCount == 0 })
     }
 
     @Test("The ticket can still extend and release an adopted lock")
     func printedTicket() async throws {
         let lease = try await first.adopt(ticket)
-        _ = try await second.extend(ticket, autoRenew: false).detach()
+        try await second.extend(ticket)
         #expect(try await second.release(ticket))
         #expect(nodes.allSatisfy { $0.keyCount == 0 })
         await lease.release()
