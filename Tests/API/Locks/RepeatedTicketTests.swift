@@ -35,9 +35,7 @@ struct RepeatedTicketTests {
     @Test("Of three adopters that start together, one gets the lease")
     func together() async throws {
         let clients = [first, second, try Redlock(nodes: nodes)]
-        for (index, node) in nodes.enumerated() { node.delay(by: .milliseconds(index)) }
         let calls = clients.map { client in immediateTask { try? await client.adopt(ticket) } }
-        await clock.advance(by: .seconds(3))
         var leases: [Lease] = []
         for call in calls { if let lease = await call.value { leases.append(lease) } }
         #expect(leases.count == 1)
