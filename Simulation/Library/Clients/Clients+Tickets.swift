@@ -45,6 +45,13 @@ extension Clients {
 
     mutating func continueTicketRequest(_ worker: Int, network: inout Network, timeline: inout Timeline) {
         guard let request = workers[worker].ticketRequest?.nodeRequest else { return }
+        // A program uses the lease of its own adopter, and not the ticket.
+        let own = workers.filter { $0.client == workers[worker].client }.compactMap(\.session)
+            .compactMap(processes[workers[worker].client].engine.ownerID)
+        guard !request.commands.contains(where: { own.contains($0.ownerID) }) else {
+            workers[worker].ticketRequest = nil
+            return think(worker, timeline: &timeline)
+        }
         let id = nextAdminRequest()
         workers[worker].ticketRequestID = id
         feed(.adminRequest(id, request), to: workers[worker].client, network: &network, timeline: &timeline)

@@ -28,7 +28,8 @@ struct LossNotice: Monitor {
         case .after(.executed(let command)) where command.ttl != nil && command.attempt >= 0:
             guard let id = run[attempt: command.attempt].lease else { return }
             if command.isGranted { reportedMissing[id]?[command.node] = nil }
-            guard command.effect == .missing else { return }
+            // The holder does not see the answer to another process that extends its ticket.
+            guard command.effect == .missing, command.client == run.leases[id].client else { return }
             reportedMissing[id, default: [:]][command.node] = run.now
             checks.add(.check, subject: id, at: run.now + run.options.releaseGrace)
         case .deadline:
