@@ -33,7 +33,9 @@ package enum CarryOver: Hashable, Sendable {
         // Find out for how long the key will block other clients. They need a quorum of reachable nodes that do not
         // have the key.
         let times = report.nodes.compactMap { keys[$0].map { min($0.remaining, Limits.copiedKeyTime) } }
-        let longest = times.filter { quorum.isOutOfReach(without: nodes(lasting: $0).union(silent)) }.max()
+        // A minimum hold counts even on one node.
+        let isHold = report.value?.owner?.ownerID.hasHoldMark == true
+        let longest = times.filter { isHold || quorum.isOutOfReach(without: nodes(lasting: $0).union(silent)) }.max()
         guard let ownerID = report.value?.owner?.ownerID, let time = longest else {
             self = .nothing
             return
@@ -43,7 +45,7 @@ package enum CarryOver: Hashable, Sendable {
         // The nodes set the key at different moments, so their copies expire at different times. Tolerate a difference
         // of up to `quarantine`.
         let having = nodes(lasting: time - quarantine)
-        let isConfirmed = quorum.isOutOfReach(without: having)
+        let isConfirmed = isHold || quorum.isOutOfReach(without: having)
         let isComplete = Quorum(nodes: keys.count, lists: lists.suffix(1)).isMet(by: having)
         self = isComplete ? .complete(command) : isConfirmed ? .needed(command) : .unconfirmed(command)
     }

@@ -260,6 +260,8 @@ extension LockStatus: CustomStringConvertible {
         case .reserved:
             "nobody holds '\(resource)'; it is reserved for \(waiters.first?.description ?? "a waiting client")"
         case .free: "'\(resource)' is free"
+        case .leftover where OwnerID((owner?.id ?? "").utf8)?.hasHoldMark == true:
+            "'\(resource)' is free, except for requests with a minimum hold: \(someNodes) have that of \(who), \(time ?? "with no expiry")"
         case .leftover:
             "'\(resource)' is free; \(someNodes) have a key set by \(who), whose attempt is in progress or was abandoned; "
                 + (remaining.map { "the key expires in \(Self.seconds($0))" } ?? "the key has no expiry")

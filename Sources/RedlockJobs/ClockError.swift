@@ -3,10 +3,10 @@ package import RedlockCore
 /// The difference between a client's wall clock and those of the nodes, if it is too large for a schedule.
 ///
 /// A client whose clock is hours wrong would repeat a run whose record has expired, or do a run early. The rule: *a
-/// client that is more than an hour from the clocks of a quorum runs no scheduled job.*
+/// client that is an hour or more from the clocks of a quorum runs no scheduled job.*
 package struct ClockError: Hashable, Sendable {
-    /// The largest tolerated difference, in milliseconds.
-    package static let tolerance: Int64 = 3_600_000
+    /// The largest tolerated difference, in milliseconds. It is just below an hour, the error of a wrong time zone.
+    package static let tolerance: Int64 = 3_570_000
 
     /// The milliseconds by which the client is ahead of the nearest of those nodes; negative if it is behind.
     package let lead: Int64

@@ -1,8 +1,8 @@
 /// A process's request to perform a run, with the rules that decide whether an attempt is due. Times are in
 /// milliseconds.
 package struct RunRequest: Sendable {
-    /// The largest difference between the wall clocks of two processes that run a schedule, in milliseconds.
-    package static let longestClockDifference = 2 * ClockError.tolerance
+    /// The most by which the wall clocks of two processes can differ, in milliseconds; see ``ClockError``.
+    package static let longestClockDifference: Int64 = 7_200_000
     /// The cap on the backoff between attempts, in milliseconds. A Kubernetes Job has the same cap.
     package static let longestDelay: Int64 = 360_000
     /// The default number of attempts for a scheduled run: the first attempt and six retries, as in a Kubernetes Job.

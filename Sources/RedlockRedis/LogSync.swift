@@ -22,7 +22,10 @@ final class LogSync {
     private let order: AddressOrder
     private var syncedOffset: Int64 = -1
     private var running: (socket: RedisSocket, until: Int64)?
+    private var hasBeenAsked = false
     private var pausedUntil: Int64 = 0
+    /// The reason of the pause, unless the server has refused a command.
+    private var dialFailure: String?
 
     init(to address: NodeAddress, markerKey: [UInt8], by connectors: Connectors, order: AddressOrder) {
         self.address = address
@@ -38,10 +41,16 @@ final class LogSync {
         guard case .identity(.server(var info)) = answer, let offset = info.persistence?.writtenOffset,
             !version.lexicographicallyPrecedes([7, 2]), ServerInfo.Persistence.lackOfLog(text, replies: replies) == nil
         else { return answer }
-        if let running, running.until < BootClock.nanoseconds { fail() }
-        guard pausedUntil <= BootClock.nanoseconds else { return answer }
-        if running == nil, syncedOffset < offset { ask(upTo: offset, of: text["run_id"]) }
-        info.persistence?.diskSync = .confirmed(upTo: syncedOffset)
+        if let running, running.until < BootClock.nanoseconds { fail("no answer") }
+        if pausedUntil <= BootClock.nanoseconds {
+            // The first question may come before the key is set. Its wait would only delay that for the key.
+            if exchange(&hasBeenAsked, with: true), running == nil, syncedOffset < offset {
+                ask(upTo: offset, of: text["run_id"])
+            }
+            info.persistence = .init(text, replies: replies, synced: syncedOffset)
+        } else if let dialFailure, case .never = info.persistence?.diskSync {
+            info.persistence?.diskSync = .pending("the connection for `WAITAOF` has failed: \(dialFailure)")
+        }
         return .identity(.server(info))
     }
 
@@ -66,14 +75,15 @@ final class LogSync {
                 let last = Array(replies.suffix(3))
                 guard case .text(let info) = last[0], InfoText(info)["run_id"] == process, last[1] == .ok,
                     case .list(let counts) = last[2]
-                else { return fail() }
+                else { return fail(nil) }
                 if counts.first == .integer(1) { syncedOffset = offset }
                 close()
-            }, onEnd: { [self] _, _ in fail() })
+            }, onEnd: { [self] reason, _ in fail(reason) })
     }
 
-    private func fail() {
+    private func fail(_ dialFailure: String?) {
         close()
+        self.dialFailure = dialFailure
         pausedUntil = BootClock.nanoseconds + Self.pauseAfterFailure.count
     }
 }

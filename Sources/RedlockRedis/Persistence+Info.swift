@@ -6,11 +6,14 @@ extension ServerInfo.Persistence {
         ["INFO", "persistence"], ["CONFIG", "GET", "appendfsync"], ["CONFIG", "GET", "no-appendfsync-on-rewrite"],
     ]
 
-    /// Reads the state of the append-only file and of the replicas. ``LogSync`` gives a better answer where it can.
+    /// Reads the state of the append-only file and of the replicas.
     ///
-    /// - Parameter replies: The replies to a probe, followed by those to ``commands``.
-    init(_ info: InfoText, replies: [Reply]) {
-        self.init(Self.diskSync(info, replies: replies))
+    /// - Parameters:
+    ///   - replies: The replies to a probe, followed by those to ``commands``.
+    ///   - synced: The offset that the server has confirmed to ``LogSync``; nil if it cannot be asked.
+    init(_ info: InfoText, replies: [Reply], synced: Int64? = nil) {
+        self.init(Self.diskSync(info, replies: replies, canBeAsked: synced != nil))
+        syncedOffset = synced ?? .max
         writtenOffset = info["master_repl_offset"].flatMap { Int64($0) } ?? 0
         let offsets = (info.onlineReplicas ?? []).map(\.replicaOffset)
         replicatedOffset = offsets.contains(nil) ? nil : offsets.compactMap { $0 }.min() ?? .max
@@ -24,19 +27,24 @@ extension ServerInfo.Persistence {
         }
         // An ACL only hides the setting. ElastiCache and Dragonfly do not have it.
         let isHidden = if case .error(let text) = replies.last { text.hasPrefix("NOPERM") } else { false }
-        let advice = fsync != nil || isHidden ? "set `appendonly yes`" : "it shows no setting for that"
+        let advice =
+            fsync != nil || isHidden ? "set `appendonly yes`" : "a managed service may have no setting for that"
         return "the server does not write every change to disk; \(advice)"
     }
 
-    private static func diskSync(_ info: InfoText, replies: [Reply]) -> DiskSync {
+    private static func diskSync(_ info: InfoText, replies: [Reply], canBeAsked: Bool) -> DiskSync {
         if let reason = lackOfLog(info, replies: replies) { return .never(reason) }
-        guard let fsync = ServerInfoReader.setting("appendfsync", words: replies.settings) else {
+        let fsync = ServerInfoReader.setting("appendfsync", words: replies.settings)
+        guard fsync != nil || canBeAsked else {
             return .never(
                 "the server does not say what is on disk; allow `CONFIG GET`, or `WAITAOF` on Redis 7.2 or later")
         }
         // A log that was switched on at run time has no keys until a rewrite ends, and INFO does not tell that rewrite
         // from a regular one.
-        guard !info.isRewritingLog else { return .pending("the server is rewriting its log") }
+        guard !info.isRewritingLog || canBeAsked else {
+            return .pending(
+                "the server is rewriting its log, and only `WAITAOF` of Redis 7.2 could confirm a key meanwhile")
+        }
         let isPaused =
             info["rdb_bgsave_in_progress"] == "1"
             && ServerInfoReader.setting("no-appendfsync-on-rewrite", words: replies.settings) == "yes"

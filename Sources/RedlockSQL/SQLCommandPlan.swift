@@ -52,13 +52,7 @@ extension SQLCommandPlan {
                 $0[0].changed > 0 ? .granted : .refused()
             }
         case .ask(.identity): self = .serverInfo
-        case .ask(.persistence):
-            self.init(statements: [.serverInfo, .standbys]) { results in
-                let handshake = Handshake(serverInfo: results[0].row)
-                guard case .server(var info) = handshake else { return .identity(handshake) }
-                info.persistence?.readStandbys(results[1])
-                return .identity(.server(info))
-            }
+        case .ask(.persistence): self = .persistence
         case .ask(.key): self.init(reading: command.key)
         }
     }
@@ -192,6 +186,30 @@ extension SQLCommandPlan {
     }
 
     static let serverInfo = SQLCommandPlan(statements: [.serverInfo]) { .identity(Handshake(serverInfo: $0[0].row)) }
+
+    /// Reads the server info, and then the standbys if this user may.
+    private static let persistence: SQLCommandPlan = {
+        func plan(
+            _ statement: SQLStatement, _ read: @escaping @Sendable (inout ServerInfo.Persistence, SQLResult) -> Void
+        )
+            -> SQLCommandPlan
+        {
+            SQLCommandPlan(statements: [.serverInfo, statement]) { results in
+                let handshake = Handshake(serverInfo: results[0].row)
+                guard case .server(var info) = handshake, var persistence = info.persistence else {
+                    return .identity(handshake)
+                }
+                read(&persistence, results[1])
+                info.persistence = persistence
+                return .identity(.server(info))
+            }
+        }
+        let standbys = plan(.standbys) { $0.readStandbys($1) }
+        // A batch may skip the follow-up. The standbys are then unknown, and have nothing until the next question.
+        var first = plan(.canReadStandbys) { if $1[0] == 1 { $0.replicatedOffset = -1 } }
+        first.followUp = { $0[1][0] == 1 ? standbys : nil }
+        return first
+    }()
 
     /// Returns a plan that subscribes to a key's channel, or unsubscribes. ``ConnectionEvent/ofListener`` converts the
     /// reply into a subscription event (``Push``).

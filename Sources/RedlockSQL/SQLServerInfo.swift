@@ -53,11 +53,13 @@ extension Handshake {
 }
 
 extension ServerInfo.Persistence {
-    /// Adds the result of ``SQLStatement/standbys``: the end of the log, and the position of the slowest standby. There
-    /// is no row if this user can read no standby's position.
+    /// Adds the result of ``SQLStatement/standbys``: the end of the log, and the position and name of the slowest
+    /// standby. There is no row if this user can read no standby's position.
     mutating func readStandbys(_ result: SQLResult) {
         guard let end = result[0], let slowest = result[1] else { return }
         writtenOffset = end
         replicatedOffset = slowest
+        let name = (result.row.last ?? nil) ?? ""
+        slowestReplica = "'\(name.excerpt())'; if that is a backup program, grant pg_monitor to this user"
     }
 }

@@ -40,6 +40,8 @@ enum SQLStatement: Hashable, Sendable {
     case clock
     /// Reads the server info, from which a ``Handshake`` is built.
     case serverInfo
+    /// Returns 1 if this user may run ``standbys``.
+    case canReadStandbys
     /// Reads how far the standbys have got; see ``ServerInfo/Persistence/readStandbys(_:)``.
     case standbys
     /// Returns 1 if a commit of this user has waited for a synchronous standby for 3 s or more.

@@ -11,7 +11,7 @@ extension Mutant {
             patched(
                 "adoption-ignores-quarantine",
                 summary: "a node that may have forgotten an adoption counts for the next adopter", killedBy: twoHolders,
-                workload: { $0.forgetRegularly(using: .handed, by: .restore) }),
+                workload: { $0.forgetRegularly(using: .handed, by: .killNode) }),
             patched(
                 "hold-needs-a-quorum", summary: "work begins although a minority of the nodes has a minimum hold",
                 killedBy: [.minimumHold], workload: { $0.forgetRegularly(using: .kept, by: .flush) }),
@@ -27,15 +27,17 @@ extension Mutant {
 }
 
 extension FaultSchedule {
-    /// Lets two of three nodes lose data again and again, with the quarantine on.
+    /// Lets two of three nodes restart or lose data again and again, with the quarantine on.
     fileprivate mutating func forgetRegularly(using use: ResourceUse, by kind: Fault.Kind) {
         self.use(as: use)
         options.nodes = 3
         options.nodeRates = []
+        options.persistence = .aofAlways
+        options.declaresDurable = false
         options.quarantine = options.coveringQuarantine
         healAt = options.quarantine * 20
         faults = stride(from: options.ttl, to: healAt, by: Int(options.quarantine * 3)).map { time in
-            Fault(kind, at: Self.microseconds(time), nodes: [0, 1]).with(amount: kind == .restore ? options.ttl / 4 : 0)
+            Fault(kind, at: Self.microseconds(time), nodes: [0, 1], for: kind == .flush ? 0 : Format.millisecond)
         }
         endAt = healAt + 2 * options.livenessBound
     }

@@ -9,6 +9,8 @@ package struct JobRequest: Sendable {
     let ttl: Duration
     let timeLimit: Duration?
     package var rules: RunRequest
+    /// Whether a try has ended because this machine's clock is wrong.
+    package var hasWrongClock = false
     /// The job's schedule, if any. Used to switch to a newer run when the requested run is superseded.
     private let timetable: Timetable?
 
@@ -55,12 +57,13 @@ package struct JobRequest: Sendable {
     /// before this process called `runOnSchedule`.
     var isResponsible: Bool { (rules.scheduledSince ?? .min) <= (rules.run.times?.last ?? .max) }
 
-    /// Switches the request to the latest due run, if a newer run has become due, or the clock has been set back. A
+    /// Switches the request to the latest due run, if a newer run has become due, or the clock has been set back by
+    /// hours. A
     /// rerun never switches.
     ///
     /// - Parameter now: Milliseconds since 1970.
     mutating func moveOnIfSuperseded(at now: Int64) {
-        guard let times = rules.run.times, !(times.last - DueTimes.clockSkew..<times.next).contains(now),
+        guard let times = rules.run.times, !(times.last - ClockError.tolerance..<times.next).contains(now),
             !rules.isRerun,
             let run = try? timetable?.run(at: now)
         else { return }

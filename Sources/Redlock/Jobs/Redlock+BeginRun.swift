@@ -65,7 +65,10 @@ extension Redlock {
             if case .declined(.otherTimeZone(let run)) = start {
                 throw RedlockError(otherTimeZoneOf: run, of: request.resource)
             }
-            if case .declined(.wrongClock(let error)) = start { throw RedlockError(error, of: request.resource) }
+            if case .declined(.wrongClock(let error)) = start {
+                request.hasWrongClock = true
+                throw RedlockError(error, of: request.resource)
+            }
             let hasGivenUp = if case .declined(.tooLate) = start { true } else { request.run != wanted.run }
             if hasGivenUp, wanted.isResponsible, await success(of: wanted) == nil {
                 holder.reportGivingUp(wanted.rules.run)

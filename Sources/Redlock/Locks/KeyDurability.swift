@@ -5,8 +5,9 @@ internal import RedlockCore
 /// No process restores a ticket's key, and the quarantine covers only a short TTL. The rule: *a node keeps the
 /// key once the key is on its disk and on each replica that it lists, provided that the node does not evict.*
 ///
-/// Before 7.2, Redis does not report which writes are on disk. But with `appendfsync everysec`, if no sync is running at
-/// 0 s, the key is in the log, and a sync begins by 1.1 s. So if none is running at 1.2 s either, that sync has finished.
+/// A server that can be asked must confirm the key. With `appendfsync everysec` that is not enough, because Redis 7.4.0
+/// confirms too early. But if no sync is running at 0 s, the key is in the log, and a sync begins by 1.1 s. So if none is
+/// running at 1.2 s either, that sync has finished.
 struct KeyDurability {
     enum State: Equatable {
         case kept
@@ -41,17 +42,14 @@ struct KeyDurability {
         let offset = first?.offset ?? persistence.writtenOffset
         first = (info.incarnation, offset)
 
-        let isOnDisk: Bool
-        switch persistence.diskSync {
-        case .pending(let reason), .never(let reason): return .pending(reason)
-        case .everyWrite: isOnDisk = true
-        case .confirmed(let synced): isOnDisk = offset <= synced
-        case .everySecond:
-            syncBegunBy = min(syncBegunBy, answeredAt + Self.syncInterval)
-            isOnDisk = syncBegunBy <= askedAt
+        if case .pending(let reason) = persistence.diskSync { return .pending(reason) }
+        syncBegunBy = min(syncBegunBy, answeredAt + Self.syncInterval)
+        guard offset <= persistence.syncedOffset, persistence.diskSync == .everyWrite || syncBegunBy <= askedAt else {
+            return .pending("the key is not on disk yet")
         }
-        guard isOnDisk else { return .pending("the key is not on disk yet") }
-        let isReplicated = offset <= replicated && info.replicas?.following == info.replicas?.listed
-        return isReplicated ? .kept : .pending("a replica has not received the key")
+        guard offset <= replicated, info.replicas?.following == info.replicas?.listed else {
+            return .pending("a replica has not received the key" + (persistence.slowestReplica.map { ": \($0)" } ?? ""))
+        }
+        return .kept
     }
 }

@@ -16,7 +16,7 @@ extension Redlock.Lease {
             }
             switch survey.verdict(from: answers, at: driver.clock.now()) {
             case .askAgain: await Sleep(until: driver.clock.now() + HoldSurvey.interval).wait(on: driver)
-            case .blocked(let nodes, let end): return .blocked(on: nodes, until: end)
+            case .blocked(let hold): return .blocked(by: hold)
             case .begin:
                 _ = try? await extend()
                 try Task.checkCancellation()

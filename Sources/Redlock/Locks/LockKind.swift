@@ -73,8 +73,8 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// the job's period: if the two are equal, the next run finds the lock still held.
     ///
     /// The hold is stored before the caller gets the lease, so it lasts even if this process dies. If the nodes fail
-    /// just then, the next renewal stores it. It counts while any reachable node has it. If one has only the
-    /// key of a failed attempt, the request waits up to one TTL for that key to expire, even beyond its `waitingUpTo`.
+    /// just then, the next renewal stores it. It counts while any reachable node has it. If only a minority
+    /// has it, and it ends within about 30 s, a request waits for that even beyond its `waitingUpTo`.
     ///
     /// - Parameter minimum: The minimum hold time, measured from acquisition: zero to 366 days.
     public static func exclusive(holdingAtLeast minimum: Duration) -> Self {

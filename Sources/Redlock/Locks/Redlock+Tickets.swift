@@ -1,4 +1,5 @@
 internal import RedlockCore
+internal import RedlockJobs
 internal import RedlockPlatform
 internal import RedlockText
 
@@ -68,7 +69,7 @@ extension Redlock {
     /// The call does not wait for another adopter. It waits until a quarantine ends, and keeps the ticket alive
     /// meanwhile. `withWaitsEnding` interrupts that wait with the code `unavailable`, but cancellation does not.
     ///
-    /// A failure releases nothing, so you can retry until the ticket's TTL expires. Use the same nodes and key prefix
+    /// A failure releases nothing, so this client can retry until the ticket's TTL expires. Use the same nodes and key prefix
     /// as the ``Redlock`` that created the ticket.
     ///
     /// - Parameters:
@@ -121,9 +122,8 @@ extension Redlock {
     package func extend(_ ticket: LeaseTicket) async throws(RedlockError) {
         try check(ticket)
         let votes = await send(.extend(milliseconds: ticket.ttl.millisecondsRoundedUp), toKeyOf: ticket)
-        let all = NodeSet(first: votes.count)
-        guard !majority.isMet(by: all.filter { votes[$0] == .granted }) else { return }
-        throw isOver(ticket, mayBeOn: all.filter { votes[$0] != .missing })
+        guard !majority.isMet(by: votes.granting) else { return }
+        throw isOver(ticket, mayBeOn: NodeSet(first: votes.count).filter { votes[$0] != .missing })
             ? RedlockError(endOf: ticket, votes: driver.votes(votes))
             : RedlockError(outageOf: ticket, driver.votes(votes))
     }
@@ -161,7 +161,13 @@ extension Redlock {
     private func send(_ verb: Verb, toKeyOf ticket: LeaseTicket) async -> [Vote] {
         var request = TicketRequest(verb, key: ticket.key, ticket: ticket.ownerID)
         while true {
-            if let votes = request.receive(await ask(request.nodeRequest, inPartitionOf: ticket.key)) { return votes }
+            guard let votes = request.receive(await ask(request.nodeRequest, inPartitionOf: ticket.key)) else {
+                continue
+            }
+            if majority.isMet(by: votes.granting), let repair = request.repairRequest {
+                _ = await ask(repair, inPartitionOf: ticket.key)
+            }
+            return votes
         }
     }
 

@@ -13,7 +13,7 @@ enum CarryOverCommand {
         options: ReadOnlyClient.options + [ClientOptions.quarantine],
         notes: """
             Specify both node lists: REDLOCK_NODES='old,old,old | new,new,new'.
-            Records and holds are copied to every node that lacks them, old or new.
+            They are copied to every node that lacks them, old or new.
             Specify a single list to populate an empty replacement server.
             Copies everything unless RESOURCE is given. Safe to run again.
             exit: 0 everything was copied, 64 wrong arguments, 69 incomplete
@@ -80,7 +80,7 @@ enum CarryOverCommand {
             }
         }
         let list = redlock.lists.isEmpty ? "the nodes" : "the new list"
-        Console.say("job records and minimum holds on a quorum of \(list): \(complete)")
+        Console.say("tickets, holds and job records on a quorum of \(list): \(complete)")
         guard let first = missing.first else { return 0 }
         return fail(
             "\(missing.count) could not be copied or read, including '\(first)'; `redlock status` shows its keys. "

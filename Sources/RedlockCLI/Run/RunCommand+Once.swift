@@ -57,7 +57,7 @@ extension RunCommand {
             let wait = max(options.wait, Duration(RunRequest.shortestWait))
             start = try await redlock.beginRun(&request, waitingUpTo: wait)
         } catch let error as RedlockError {
-            guard [.heldByAnother, .unavailable, .expired].contains(error.code) else {
+            guard [.heldByAnother, .unavailable, .expired].contains(error.code), !request.hasWrongClock else {
                 return Turn(result: .failure(error))
             }
             let status = try? await redlock.jobStatus(of: options.resource)

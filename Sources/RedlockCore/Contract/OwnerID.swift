@@ -53,6 +53,18 @@ package struct OwnerID: Hashable, Sendable {
         return adopter
     }
 
+    /// The last eight digits of the ID of a lock with a minimum hold: "hold" in ASCII.
+    private static let holdMark: UInt32 = 0x686f_6c64
+
+    /// This ID, marked as that of a lock with a minimum hold; see ``HoldSurvey``.
+    var withHoldMark: OwnerID {
+        var marked = self
+        marked.low = Self.holdMark
+        return marked
+    }
+
+    package var hasHoldMark: Bool { low == Self.holdMark }
+
     /// Whether the two IDs are those of one ticket or of its adopters.
     package func isOfSameLease(as other: OwnerID) -> Bool { high == other.high && middle == other.middle }
 

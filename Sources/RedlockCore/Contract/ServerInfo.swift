@@ -77,8 +77,6 @@ package struct ServerInfo: Hashable, Sendable {
     package struct Persistence: Hashable, Sendable {
         package enum DiskSync: Hashable, Sendable {
             case everyWrite, everySecond
-            /// The server has confirmed that its writes are on disk up to this offset; see ``writtenOffset``.
-            case confirmed(upTo: Int64)
             /// The server cannot say now what is on disk. The text gives the reason.
             case pending(String)
             /// The server does not keep its writes, or cannot show that. The text gives the reason, and what helps.
@@ -88,8 +86,12 @@ package struct ServerInfo: Hashable, Sendable {
         package var diskSync: DiskSync
         /// The end of the server's replication stream.
         package var writtenOffset: Int64 = 0
+        /// The part of the stream that the server has confirmed to be on disk; all of it if it cannot be asked.
+        package var syncedOffset = Int64.max
         /// The part of the stream that all listed replicas have acknowledged; nil if a replica does not report that.
         package var replicatedOffset: Int64? = .max
+        /// The name of the slowest replica, for messages.
+        package var slowestReplica: String?
 
         package init(_ diskSync: DiskSync) { self.diskSync = diskSync }
     }

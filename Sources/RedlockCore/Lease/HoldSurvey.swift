@@ -1,8 +1,8 @@
 /// What the nodes show to a request with a ``MinimumHold`` that has just won a quorum. This type does no I/O.
 ///
 /// No process restores a hold, so after a loss of data only a minority may have it. The rule: *the work begins once no
-/// node that answers has another holder's key, and each has had time to get ours.* A node that lacks our key is in the
-/// middle of connecting, had a competing attempt, or has just restarted.
+/// node has shown an earlier hold, and each has had time to get our key.* A hold is known by the mark in its owner ID,
+/// so the key that a node has kept from a ticket or a plain lock stops no job.
 ///
 /// For example, node 1 misses a hold of 14 minutes, and node 2 is replaced. The next request wins those two, finds the
 /// hold on node 3, and releases its keys.
@@ -11,22 +11,30 @@ package struct HoldSurvey: Sendable {
         case begin
         /// Ask the nodes again after ``HoldSurvey/interval``.
         case askAgain
-        /// Another holder's key stays on these nodes until then. Release the lease without a hold.
-        case blocked(on: NodeSet, until: Instant)
+        /// Release the lease without a hold.
+        case blocked(by: Hold)
+    }
+
+    /// A key with the mark of a hold. If it ends within one TTL, it may also be that of a failed attempt.
+    package struct Hold: Hashable, Sendable {
+        package let ownerID: OwnerID
+        package let node: Int
+        package let end: Instant
     }
 
     package static let interval = Nanoseconds.milliseconds(100)
     /// The time in which a competing attempt releases its keys, and the engine repairs ours.
     private static let settling = Nanoseconds.milliseconds(1_500)
+    /// The same for a node that has just lost data, and takes no repair at first.
+    private static let recovery = settling + QuarantineLength.reaction
 
     private let key: [UInt8]
     private let ownerID: OwnerID
     private let ttl: Nanoseconds
-    private let settledAt: Instant
-    /// A node takes no repair in the first seconds after a loss of data.
-    private let end: Instant
-    /// The owner that each node has named first; nil for none. A hold is there from the start, unlike a later attempt.
-    private var firstOwners: [Int: OwnerID?] = [:]
+    private let start: Instant
+    private var answered = NodeSet()
+    /// The holds that nodes have shown in their first answer, and in each since. A later key is an attempt's.
+    private var holds: [Hold] = []
 
     /// Returns nil if the keys outlast the hold already, and so does the quarantine of a node that loses them.
     package init?(for request: AcquireRequest, ownerID: OwnerID, reliance: Nanoseconds, at now: Instant) {
@@ -36,35 +44,37 @@ package struct HoldSurvey: Sendable {
         key = request.key
         self.ownerID = ownerID
         ttl = request.ttl
-        settledAt = now + min(Self.settling, request.ttl / 2)
-        end = now + min(Self.settling + QuarantineLength.reaction, request.ttl / 2)
+        start = now
     }
 
     package func nodeRequest(at now: Instant) -> AdminRequest {
-        var request = AdminRequest.read([key])
+        var request = AdminRequest.send([Command(asking: .key, key: key), Command(asking: .identity)])
         request.limitsWaitForMinority = true
         request.latestEnd = now + ttl / 2
         return request
     }
 
     package mutating func verdict(from answers: [AdminRequest.Answers], at now: Instant) -> Verdict {
-        var blocking = NodeSet()
-        var blockedUntil = now
-        var isMissing = false
+        var wait = Nanoseconds.zero
         for (node, answers) in answers.enumerated() {
             guard case .key(let report) = answers.all.first else { continue }
             let owner = report.value?.owner?.ownerID
-            if firstOwners[node] == nil { firstOwners.updateValue(owner, forKey: node) }
-            guard owner != ownerID else { continue }
-            isMissing = true
-            guard owner != nil, firstOwners[node] == owner else { continue }
-            blocking.insert(node)
-            blockedUntil = max(blockedUntil, now + min(report.remaining, Limits.copiedKeyTime))
+            holds.removeAll { $0.node == node && $0.ownerID != owner }
+            if let owner, owner != ownerID, owner.hasHoldMark, !answered.contains(node) {
+                holds.append(Hold(ownerID: owner, node: node, end: now + min(report.remaining, Limits.copiedKeyTime)))
+            }
+            answered.insert(node)
+            if owner != ownerID { wait = max(wait, Self.hasJustLostData(answers) ? Self.recovery : Self.settling) }
         }
-        let next = now + Self.interval
-        guard blocking.isEmpty else {
-            return next < settledAt ? .askAgain : .blocked(on: blocking, until: blockedUntil)
-        }
-        return isMissing && next < end ? .askAgain : .begin
+        if !holds.isEmpty { wait = Self.settling }
+        guard now + Self.interval >= start + min(wait, ttl / 2) else { return .askAgain }
+        return holds.max { $0.end < $1.end }.map { .blocked(by: $0) } ?? .begin
+    }
+
+    private static func hasJustLostData(_ answers: AdminRequest.Answers) -> Bool {
+        guard case .identity(.server(let info)) = answers.all.last, let clock = info.clock,
+            let noticedAt = info.ownMarker?.noticedAt
+        else { return false }
+        return clock < noticedAt + recovery
     }
 }

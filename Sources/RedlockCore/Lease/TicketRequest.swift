@@ -22,6 +22,17 @@ package struct TicketRequest: Sendable {
         ownerIDs = verb == .release() ? [] : [ticket]
     }
 
+    /// Returns the request that gives an extended ticket's key back to the nodes that lack it, as a holder's
+    /// ``Repairs`` do. Returns nil if there are none, or if the ticket has an adopter, who does that itself.
+    package var repairRequest: AdminRequest? {
+        let lacking = NodeSet(first: votes.count).filter { votes[$0] == .missing }
+        guard case .extend(let milliseconds) = verb, ownerIDs == [ticket], !lacking.isEmpty else { return nil }
+        var request = AdminRequest.send([Command(.verb(.repair(milliseconds: milliseconds)), key: key, ownerID: ticket)]
+        )
+        request.nodes = lacking
+        return request
+    }
+
     package var nodeRequest: AdminRequest {
         let commands = ownerIDs.map { ownerID in
             var command = Command(.verb(verb), key: key, ownerID: ownerID)

@@ -38,14 +38,26 @@ extension LockSession {
         return askAllNodes(command(.extend(milliseconds: request.ttl.millisecondsRoundedUp)), effects: &effects)
     }
 
+    /// Moves the deadline of an adoption to the end of a quarantine, if the quarantined nodes could complete its quorum.
+    /// The other nodes may be a quorum too, but an adoption cannot use one that lacks the key.
+    mutating func awaitsQuarantinedKeys(_ effects: borrowing Effects) -> Bool {
+        guard adoption != nil, request.waitsOutQuarantine else { return false }
+        let tally = machine.attempt.tally
+        let quarantined = tally.failed.filter { tally[$0].isQuarantined }
+        guard let end = quarantined.compactMap({ tally[$0].quarantine?.until }).max(), !tally.refused.isEmpty,
+            effects.policy.quorum.isMet(by: tally.granted.union(tally.pending).union(quarantined))
+        else { return false }
+        let limit = requestedAt + effects.policy.quarantine.full + effects.policy.quorumWait
+        request.deadline = max(request.deadline, min(end + effects.policy.nodeTimeout, limit))
+        return true
+    }
+
     /// Returns the time of the next attempt to adopt the ticket. A quarantine can outlast the TTL, so the ticket is
     /// extended meanwhile.
     mutating func planAdoption(_ adoption: Adoption, after refusal: Refusal, effects: inout Effects) -> Instant {
-        if refusal.reason != .heldByAnother {
-            let extend = Verb.extend(milliseconds: request.ttl.millisecondsRoundedUp)
-            let command = Command(.verb(extend), key: request.key, ownerID: adoption.ownerID)
-            effects.send(command, to: effects.nodes.responsive(at: effects.context), purpose: .none)
-        }
+        let extend = Verb.extend(milliseconds: request.ttl.millisecondsRoundedUp)
+        let command = Command(.verb(extend), key: request.key, ownerID: adoption.ownerID)
+        effects.send(command, to: effects.nodes.responsive(at: effects.context), purpose: .none)
         let next = nextAttempt(after: refusal, polls: true, effects: &effects)
         return min(next, effects.now + request.ttl / 3)
     }

@@ -10,7 +10,8 @@ extension LockSession {
 
     /// Sends `SET key ownerID NX PX ttl` to all nodes, or the script that also handles waiters and fencing.
     mutating func acquire(_ acquisition: Verb.Acquisition, effects: inout Effects) -> Outcome? {
-        machine.beginAttempt(as: effects.newOwnerID(), proposedToken: acquisition.proposedToken, at: effects.context)
+        let ownerID = request.minimumHold == nil ? effects.newOwnerID() : effects.newOwnerID().withHoldMark
+        machine.beginAttempt(as: ownerID, proposedToken: acquisition.proposedToken, at: effects.context)
         // Clear the previous attempt's refusals. A plain SET has no previous attempt, and skipping the call saves a
         // heap allocation.
         if acquisition != .plain { refusals.beginAttempt() }
@@ -127,7 +128,7 @@ extension LockSession {
             abandon(.denied, effects: &effects)
             return nil
         }
-        var refusal = refusal(reason, policy: effects.policy)
+        var refusal = refusal(awaitsQuarantinedKeys(effects) ? .unavailable : reason, policy: effects.policy)
         let outageEnd = updateOutageAllowance(effects) ? outageAllowance.end : .distantPast
         let isRetried = refusals.decideRetry(
             of: machine.attempt, for: request, outageEnd: outageEnd, marking: &refusal,

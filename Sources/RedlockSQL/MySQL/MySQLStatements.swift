@@ -136,7 +136,7 @@ enum MySQLStatements {
             [clock]
         case .serverInfo:
             serverInfo(isMariaDB: isMariaDB)
-        case .standbys:
+        case .canReadStandbys, .standbys:
             // No user can read the position of a replica here.
             ["SELECT 1 FROM DUAL WHERE FALSE"]
         case .heldCommits:

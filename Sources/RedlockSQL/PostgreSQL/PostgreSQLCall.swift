@@ -64,6 +64,7 @@ extension SQLStatement {
         case .counter(let key): return [.prepared(.counter, [.bytes(key)])]
         case .clock: return [.prepared(.clock, [])]
         case .serverInfo: return [.prepared(.serverInfo, [])]
+        case .canReadStandbys: return [.text(PostgreSQLStatements.canReadStandbys)]
         case .standbys: return [.text(PostgreSQLStatements.standbys)]
         case .heldCommits: return PostgreSQLStatements.heldCommits.map { .text($0) }
         case .clean(let cursor, let horizon):

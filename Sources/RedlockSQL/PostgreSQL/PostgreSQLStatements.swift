@@ -227,19 +227,26 @@ struct PostgreSQLStatements {
         """,
     ]
 
+    /// The query of ``SQLStatement/canReadStandbys``.
+    static let canReadStandbys = """
+        SELECT bool_and(has_function_privilege(name, 'EXECUTE'))::int FROM unnest(ARRAY['pg_stat_get_wal_senders()',
+        'pg_stat_get_activity(int)', 'pg_get_replication_slots()', 'pg_current_wal_flush_lsn()']) name
+        """
+
     /// The query of ``SQLStatement/standbys``.
     ///
     /// Every user can read the position of a replication slot, but only a monitoring role that of a standby without
-    /// one. A backup program streams the log too, and reports no position until a file is full. It is known by a
-    /// temporary slot, by its name, or by replaying nothing. Only a server with a standby is asked for the end of its
-    /// log, because managed servers may deny that.
+    /// one. A backup program streams the log too, and reports no position until a file is full. It is known by its
+    /// name, and to a monitoring role by replaying nothing. Only a server with a standby is asked for the end of its
+    /// log, because Aurora may fail there.
     static let standbys = """
-        WITH sender AS (SELECT * FROM pg_stat_get_wal_senders()),
-        standby AS (SELECT least(slot.restart_lsn, CASE WHEN replay_lsn IS NOT NULL THEN flush_lsn END) AS position
-        FROM sender CROSS JOIN pg_stat_get_activity(sender.pid) activity
-        LEFT JOIN pg_get_replication_slots() slot ON slot.active_pid = sender.pid AND NOT slot.temporary
-        WHERE activity.datid IS NULL AND activity.application_name !~ '^(pg_receivewal|pg_basebackup|barman|wal-?g)')
-        SELECT pg_current_wal_flush_lsn() - '0/0', min(position) - '0/0' FROM standby HAVING count(position) > 0
+        SELECT pg_current_wal_flush_lsn() - '0/0', position - '0/0', name FROM (
+        SELECT coalesce(sender.flush_lsn, slot.restart_lsn) AS position, coalesce(slot.slot_name, activity.application_name) AS name
+        FROM pg_stat_get_wal_senders() sender CROSS JOIN pg_stat_get_activity(sender.pid) activity
+        LEFT JOIN pg_get_replication_slots() slot ON slot.active_pid = sender.pid
+        WHERE activity.datid IS NULL AND activity.application_name !~ '^(pg_receivewal|pg_basebackup|barman|wal-?g)'
+        AND (sender.state IS NULL OR sender.replay_lsn IS NOT NULL)
+        ORDER BY position LIMIT 1) slowest WHERE position IS NOT NULL
         """
 
     /// The advice that error messages give if the user lacks a permission.

@@ -48,9 +48,17 @@ struct KeyDurabilityTests {
     @Test("The server must confirm the offset at which the key was first seen")
     mutating func confirmed() {
         let results = [(50, -1), (60, 49), (70, 50)].map { written, synced in
-            isKept(.confirmed(upTo: Int64(synced))) { $0.persistence?.writtenOffset = Int64(written) }
+            isKept {
+                $0.persistence?.writtenOffset = Int64(written)
+                $0.persistence?.syncedOffset = Int64(synced)
+            }
         }
         #expect(results == [false, false, true])
+    }
+
+    @Test("A confirmation does not shorten the wait for a sync every second")
+    mutating func earlyConfirmation() {
+        #expect([0, 1_200].map { isKept(.everySecond, at: $0) { $0.persistence?.syncedOffset = 9 } } == [false, true])
     }
 
     @Test("A replica that reports no position rules the node out, so that nobody retries")

@@ -115,6 +115,26 @@ struct RepeatedTicketTests {
         #expect(nodes.allSatisfy { $0.keyCount == 0 })
     }
 
+    @Test("An adoption waits for a quarantined node if another lacks the key, and keeps the ticket alive")
+    func quarantineAndMissingKey() async throws {
+        nodes[2].deleteKey("r")
+        nodes[1].restart()
+        await clock.advance(by: .seconds(1))
+        let call = immediateTask { try await second.adopt(ticket) }
+        await clock.advance(by: .seconds(45))
+        #expect(try await call.value.isValid)
+    }
+
+    @Test("An extension by the ticket restores its key on a minority, but never a lock that has ended")
+    func restoredByExtension() async throws {
+        nodes[2].deleteKey("r")
+        try await second.extend(ticket)
+        #expect(nodes.map(\.keyCount) == [1, 1, 1])
+        for node in nodes.prefix(2) { node.deleteKey("r") }
+        #expect(await #expect(throws: RedlockError.self) { try await second.extend(ticket) }?.code == .lost)
+        #expect(nodes.map(\.keyCount) == [0, 0, 1])
+    }
+
     @Test("The ticket can still extend and release an adopted lock")
     func printedTicket() async throws {
         let lease = try await first.adopt(ticket)

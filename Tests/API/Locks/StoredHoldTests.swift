@@ -26,19 +26,28 @@ struct StoredHoldTests {
     private let clock = ManualClock()
     private let hold = LockKind.exclusive(holdingAtLeast: .seconds(840))
 
-    /// Lets time pass for a request, and returns the code of its refusal. The clock waits for a task that is paced.
-    private func refusal(by redlock: Redlock, waiting wait: Duration = .zero, after time: Duration) async throws
-        -> RedlockError.Code?
-    {
-        let request = immediateTask {
+    /// Starts a request in a task for which the clock waits.
+    private func start(_ redlock: Redlock, waiting wait: Duration = .zero) -> Task<Void, any Error> {
+        immediateTask {
             try await redlock.driver.time.run(.schedule, isolation: nil) {
                 try await redlock.withLock("job", hold, waitingUpTo: wait) { _ in }
             }
         }
-        await clock.advance(by: time)
+    }
+
+    /// Throws `CancellationError` if the request is still waiting.
+    private func refusal(of request: Task<Void, any Error>) async throws -> RedlockError.Code? {
         request.cancel()
         do { try await request.value } catch let error as RedlockError { return error.code }
         return nil
+    }
+
+    private func refusal(by redlock: Redlock, waiting wait: Duration = .zero, after time: Duration) async throws
+        -> RedlockError.Code?
+    {
+        let request = start(redlock, waiting: wait)
+        await clock.advance(by: time)
+        return try await refusal(of: request)
     }
 
     @Test("A hold counts while one node has it, and a request that waits runs when it ends")
@@ -57,12 +66,35 @@ struct StoredHoldTests {
     func strayKey() async throws {
         let nodes = InMemoryNodes(3, clock: clock)
         let redlock = try Redlock(nodes: nodes)
-        let stray = try await redlock.acquire("job", waitingUpTo: .zero, autoRenew: false)
+        let short = LockKind.exclusive(holdingAtLeast: .zero)
+        let stray = try await redlock.acquire("job", short, waitingUpTo: .zero, autoRenew: false)
         for node in nodes.prefix(2) { node.deleteKey("job") }
         let other = try Redlock(nodes: nodes)
         await #expect(throws: CancellationError.self) { try await refusal(by: other, after: .seconds(20)) }
         #expect(try await refusal(by: other, after: .seconds(15)) == nil)
         withExtendedLifetime(stray) {}
+    }
+
+    @Test("The key that one node has kept of a ticket is no hold")
+    func staleTicket() async throws {
+        let nodes = InMemoryNodes(3, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        _ = try await redlock.acquire("job", ttl: .seconds(3_600), waitingUpTo: .zero).detach()
+        for node in nodes.prefix(2) { node.deleteKey("job") }
+        #expect(try await refusal(by: redlock, after: .seconds(2)) == nil)
+    }
+
+    @Test("A hold that a node has shown counts even if that node then hangs")
+    func shownOnce() async throws {
+        let nodes = InMemoryNodes(3, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        #expect(try await refusal(by: redlock, after: .seconds(1)) == nil)
+        for node in nodes.prefix(2) { node.deleteKey("job") }
+        let request = start(redlock)
+        await clock.advance(by: .milliseconds(400))
+        nodes[2].hang()
+        await clock.advance(by: .seconds(5))
+        #expect(try await refusal(of: request) == .heldByAnother)
     }
 
     @Test("A node that has just restarted gets the hold of a short job")

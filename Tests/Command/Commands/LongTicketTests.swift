@@ -13,7 +13,7 @@ struct LongTicketTests {
         arguments: [
             (["--appendonly", "no"], "set `appendonly yes`"), (["--appendfsync", "no"], "set `appendfsync everysec`"),
             (["--maxmemory", "100mb", "--maxmemory-policy", "volatile-lru"], "set `maxmemory-policy noeviction`"),
-            (["--appendonly", "no", "--rename-command", "CONFIG", ""], "no setting for that"),
+            (["--appendonly", "no", "--rename-command", "CONFIG", ""], "may have no setting"),
         ])
     func refused(options: [String], reason: String) async throws {
         let cluster = try await startCluster(nodes: 1, options: options)
@@ -120,6 +120,13 @@ struct LongTicketTests {
         let server = try await PostgreSQLServer.start(settings: ["-c", "full_page_writes=off"])
         let text = try await CLI.run(["acquire", "r"], on: [server.url]).lines.joined()
         #expect(text.contains("set `full_page_writes = on`") && !text.contains("appendonly"), "\(text)")
+    }
+
+    @Test("A user who may not read the position of standbys gets a ticket")
+    func hiddenStandbys() async throws {
+        let server = try await PostgreSQLServer.start()
+        try server.administrate("REVOKE EXECUTE ON FUNCTION pg_current_wal_flush_lsn() FROM PUBLIC")
+        #expect(try await CLI.run(["acquire", "r"], on: [server.url]).status == .exited(0))
     }
 
     @Test(

@@ -12,11 +12,12 @@ struct MaintenanceTests {
     private static let settings = "export REDLOCK_QUARANTINE=8s;"
     private static let carryOver = "$R admin carry-over $LOOK"
 
-    /// Leaves a ticket, a hold and a record on two of three nodes, and returns the ticket.
+    /// Leaves a ticket and a record on two of three nodes and a hold on one, and returns the ticket.
     private func leaveData(on cluster: LocalCluster) async throws -> String {
         let ticket = try await cluster.expect(
             "set -e; $RUN --at-least 1h hold -- true; $RUN --once 1 job -- true; $ACQUIRE deploy")[0]
         cluster.nodes[2].command("DEL", "hold", "deploy", "job:redlock-job", "job@1:redlock-run")
+        cluster.nodes[1].command("DEL", "hold")
         return ticket
     }
 
