@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// Whether a key must be copied to the new nodes when the node list changes. Only long-lived keys need copying: locks
+/// Whether a key must be copied to nodes that are new or have been replaced. Only long-lived keys need copying: locks
 /// with a long TTL, and keys that are kept until a minimum hold time ends.
 package enum CarryOver: Hashable, Sendable {
     /// There is nothing to copy. No exclusive lock with a finite TTL outlasts the new nodes' quarantine.
@@ -9,8 +9,8 @@ package enum CarryOver: Hashable, Sendable {
     case complete(Command)
     /// The key must be copied. It blocks other clients now, but no quorum of the new node list has it yet.
     case needed(Command)
-    /// The key may need copying, as in ``needed(_:)``. But some nodes are unreachable, so it is unknown whether the key
-    /// is a held lock or just a leftover on a minority of the nodes.
+    /// The key may need copying, as in ``needed(_:)``. But only a minority of the nodes shows it, so it may be a
+    /// leftover. It is a minimum hold, or other nodes are unreachable.
     case unconfirmed(Command)
     /// Too few nodes answered to decide whether the key must be copied.
     case unknown
@@ -45,7 +45,7 @@ package enum CarryOver: Hashable, Sendable {
         // The nodes set the key at different moments, so their copies expire at different times. Tolerate a difference
         // of up to `quarantine`.
         let having = nodes(lasting: time - quarantine)
-        let isConfirmed = isHold || quorum.isOutOfReach(without: having)
+        let isConfirmed = quorum.isOutOfReach(without: having)
         let isComplete = Quorum(nodes: keys.count, lists: lists.suffix(1)).isMet(by: having)
         self = isComplete ? .complete(command) : isConfirmed ? .needed(command) : .unconfirmed(command)
     }

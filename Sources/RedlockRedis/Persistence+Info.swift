@@ -46,7 +46,7 @@ extension ServerInfo.Persistence {
                 "the server is rewriting its log, and only `WAITAOF` of Redis 7.2 could confirm a key meanwhile")
         }
         let isPaused =
-            info["rdb_bgsave_in_progress"] == "1"
+            (info.isRewritingLog || info["rdb_bgsave_in_progress"] == "1")
             && ServerInfoReader.setting("no-appendfsync-on-rewrite", words: replies.settings) == "yes"
         guard !isPaused, info["aof_last_write_status"] != "err" else { return .pending("the log is not being synced") }
         // With I/O threads, Redis 8.2 and later reply while the change is still in this buffer.

@@ -60,6 +60,6 @@ extension ServerInfo.Persistence {
         writtenOffset = end
         replicatedOffset = slowest
         let name = (result.row.last ?? nil) ?? ""
-        slowestReplica = "'\(name.excerpt())'; if that is a backup program, grant pg_monitor to this user"
+        slowestReplica = "'\(name.excerpt())'; a backup program is told from a standby only with the role pg_monitor"
     }
 }

@@ -57,9 +57,8 @@ package struct JobRequest: Sendable {
     /// before this process called `runOnSchedule`.
     var isResponsible: Bool { (rules.scheduledSince ?? .min) <= (rules.run.times?.last ?? .max) }
 
-    /// Switches the request to the latest due run, if a newer run has become due, or the clock has been set back by
-    /// hours. A
-    /// rerun never switches.
+    /// Switches the request to the latest due run, if a newer run has become due, or the clock has been set back by an
+    /// hour or more. A rerun never switches.
     ///
     /// - Parameter now: Milliseconds since 1970.
     mutating func moveOnIfSuperseded(at now: Int64) {

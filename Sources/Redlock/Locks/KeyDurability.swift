@@ -2,7 +2,7 @@ internal import RedlockCore
 
 /// Decides whether one node will keep a ticket's key through a crash, a failover and a full memory.
 ///
-/// No process restores a ticket's key, and the quarantine covers only a short TTL. The rule: *a node keeps the
+/// No holder restores a ticket's key, and the quarantine covers only a short TTL. The rule: *a node keeps the
 /// key once the key is on its disk and on each replica that it lists, provided that the node does not evict.*
 ///
 /// A server that can be asked must confirm the key. With `appendfsync everysec` that is not enough, because Redis 7.4.0

@@ -73,8 +73,9 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// the job's period: if the two are equal, the next run finds the lock still held.
     ///
     /// The hold is stored before the caller gets the lease, so it lasts even if this process dies. If the nodes fail
-    /// just then, the next renewal stores it. It counts while any reachable node has it. If only a minority
-    /// has it, and it ends within about 30 s, a request waits for that even beyond its `waitingUpTo`.
+    /// just then, the next renewal stores it. It counts while any reachable node has it. In its last TTL, a
+    /// hold that only a minority has delays a request by up to 33 s beyond its `waitingUpTo`. With a TTL above the
+    /// default, it is ignored then.
     ///
     /// - Parameter minimum: The minimum hold time, measured from acquisition: zero to 366 days.
     public static func exclusive(holdingAtLeast minimum: Duration) -> Self {

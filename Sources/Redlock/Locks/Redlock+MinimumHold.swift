@@ -2,14 +2,11 @@ internal import RedlockCore
 internal import RedlockPlatform
 
 extension Redlock {
-    /// The longest wait for what may be the key of a failed attempt: the default TTL, and the rounding of etcd.
-    private static let strayKeyWait = Settings.defaultTTL + .seconds(3)
     private static let holdPolling = Nanoseconds.seconds(1)
 
     /// Acquires a lock that has a minimum hold, unless a node that answers has an earlier hold; see ``HoldSurvey``.
     ///
-    /// A key that ends soon may also be that of a failed attempt, which must not cost a job its run. So the request
-    /// waits for such a key, even beyond its deadline.
+    /// The request waits for a hold that ends soon even beyond its deadline; see ``HoldSurvey/Hold``.
     func acquire<Held: Lease>(holding request: AcquireRequest, by acquire: () async throws -> Held) async throws -> Held
     {
         var strayKeysEnd = Instant.distantFuture
@@ -22,7 +19,7 @@ extension Redlock {
             }
             guard case .blocked(let hold) = verdict else { return lease }
             await lease.release()
-            strayKeysEnd = min(strayKeysEnd, driver.clock.now() + Self.strayKeyWait)
+            strayKeysEnd = min(strayKeysEnd, driver.clock.now() + HoldSurvey.strayKeyWait)
             let deadline = hold.end <= strayKeysEnd ? max(hold.end, request.deadline) : request.deadline
             guard try await waitForEnd(of: hold, under: request.key, until: deadline) else {
                 let votes = nodes.indices.map { $0 == hold.node ? Vote.heldByAnother : .notAsked }

@@ -15,7 +15,7 @@ extension Redlock.Lease {
     /// The call also waits for the slower nodes to answer or time out, for at most a tenth of the TTL. If the task is
     /// cancelled, or `withWaitsEnding` ends the wait, the call still returns the ticket.
     ///
-    /// No process restores a ticket's key, and the default ``Redlock/Configuration/quarantine`` covers only a TTL of up
+    /// No holder restores a ticket's key, and the default ``Redlock/Configuration/quarantine`` covers only a TTL of up
     /// to 30 s. With a TTL that the quarantine does not cover, the call therefore waits up to 10 s until a quorum
     /// confirms that it has the key on disk and on its replicas, and cannot evict it. Redis needs `appendonly yes` for
     /// that. If the check fails, this process still holds the lease.
@@ -38,7 +38,7 @@ extension Redlock.Lease {
 
     /// Waits up to a tenth of the TTL for the slower nodes to set or extend the lease's key too.
     ///
-    /// No client restores a detached lease's key. If the process exited before a slow node got the key, the lock might
+    /// No holder restores a detached lease's key. If the process exited before a slow node got the key, the lock might
     /// not survive the failure of another node.
     package func waitForSlowerNodes() async {
         // Use a read as a barrier: each node replies in order, so the read finishes after the lease's commands.
@@ -48,7 +48,7 @@ extension Redlock.Lease {
     }
 
     /// Converts the lease into a ticket, like `detach()`, but does not extend the lease first. Use this only for a
-    /// lease that was just granted or extended.
+    /// lease that was just granted, or extended by `detach()`.
     package func detachWithoutExtension() async throws(RedlockError) -> LeaseTicket {
         let promise = ReplyPromise<Bool>()
         guard await promise.wait(on: driver.time, { driver.post(.detach(session, promise)) }) else {

@@ -40,9 +40,10 @@ package struct TicketCheck {
         let deadline = driver.clock.now() + Self.timeLimit
         var nodes = redlock.nodes.map { _ in KeyDurability() }
         var pause = Self.pauses.lowerBound
+        var isFirst = true
         while true {
-            let isFirst = pause == Self.pauses.lowerBound
             let states = try await sample(&nodes, ownerID: ownerID, allNodesUntil: isFirst ? nil : deadline)
+            isFirst = false
             if redlock.majority.isMet(by: NodeSet(first: nodes.count).filter { states[$0] == .kept }) { return }
             guard isHeld(), driver.clock.now() + Self.pauses.upperBound * 2 < deadline else {
                 throw refusal(.unavailable, states: states, advice: "Retry")

@@ -5,7 +5,7 @@ import RedlockCore
 import RedlockIO
 import RedlockJobs
 
-/// `redlock admin carry-over`: copies long-lived keys from the old node list to the new one. These keys are job
+/// `redlock admin carry-over`: copies long-lived keys to new or replaced nodes. These keys are job
 /// records, minimum holds (`--at-least`), and locks that would outlast a node's quarantine.
 enum CarryOverCommand {
     static let subcommand = Subcommand(
@@ -69,7 +69,7 @@ enum CarryOverCommand {
             for (resource, state) in zip(resources, try await redlock.carryOver(resources, quarantine: quarantine)) {
                 if case .unconfirmed = state.before {
                     Console.complain(
-                        "redlock admin carry-over: '\(resource)' was read from a minority of the nodes because others are unavailable; if it is stale, use `redlock break`"
+                        "redlock admin carry-over: '\(resource)' was copied from a minority of the nodes; if it is stale, use `redlock break`"
                     )
                 }
                 switch state.after {

@@ -1,4 +1,6 @@
-/// The random value that identifies the owner of a key: 20 bytes, new for every attempt.
+/// The value that identifies the owner of a key: 20 bytes, random and new for every attempt.
+///
+/// The last four bytes tell the adopters of a ticket apart, and are fixed for a lock with a minimum hold.
 ///
 /// The length follows the Redis documentation ("Distributed locks with Redis", the section on the single instance). On
 /// the wire the ID is 40 hexadecimal digits, so that a person can read it in redis-cli.

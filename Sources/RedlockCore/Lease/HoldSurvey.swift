@@ -15,13 +15,17 @@ package struct HoldSurvey: Sendable {
         case blocked(by: Hold)
     }
 
-    /// A key with the mark of a hold. If it ends within one TTL, it may also be that of a failed attempt.
+    /// A key with the mark of a hold. If it ends within one TTL, it may also be that of a failed attempt, which must not
+    /// cost a job its run. So a request waits for such a key, or ignores it if that could take over ``strayKeyWait``.
     package struct Hold: Hashable, Sendable {
         package let ownerID: OwnerID
         package let node: Int
         package let end: Instant
     }
 
+    /// The default TTL, and the time by which etcd's report of an expiry can be late.
+    package static let strayKeyWait = Settings.defaultTTL + expirySlack
+    private static let expirySlack = Nanoseconds.seconds(3)
     package static let interval = Nanoseconds.milliseconds(100)
     /// The time in which a competing attempt releases its keys, and the engine repairs ours.
     private static let settling = Nanoseconds.milliseconds(1_500)
@@ -60,14 +64,16 @@ package struct HoldSurvey: Sendable {
             guard case .key(let report) = answers.all.first else { continue }
             let owner = report.value?.owner?.ownerID
             holds.removeAll { $0.node == node && $0.ownerID != owner }
-            if let owner, owner != ownerID, owner.hasHoldMark, !answered.contains(node) {
+            let counts = ttl <= Settings.defaultTTL || report.remaining > ttl + Self.expirySlack
+            if let owner, owner != ownerID, owner.hasHoldMark, counts, !answered.contains(node) {
                 holds.append(Hold(ownerID: owner, node: node, end: now + min(report.remaining, Limits.copiedKeyTime)))
             }
             answered.insert(node)
             if owner != ownerID { wait = max(wait, Self.hasJustLostData(answers) ? Self.recovery : Self.settling) }
         }
-        if !holds.isEmpty { wait = Self.settling }
-        guard now + Self.interval >= start + min(wait, ttl / 2) else { return .askAgain }
+        // A request that is about to give up has no need to spread its key.
+        let end = start + min(holds.isEmpty ? wait : Self.settling, ttl / 2)
+        guard now + Self.interval >= end else { return .askAgain }
         return holds.max { $0.end < $1.end }.map { .blocked(by: $0) } ?? .begin
     }
 

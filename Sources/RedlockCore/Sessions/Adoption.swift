@@ -40,7 +40,9 @@ extension LockSession {
 
     /// Moves the deadline of an adoption to the end of a quarantine, if the quarantined nodes could complete its quorum.
     /// The other nodes may be a quorum too, but an adoption cannot use one that lacks the key.
-    mutating func awaitsQuarantinedKeys(_ effects: borrowing Effects) -> Bool {
+    ///
+    /// - Returns: Whether the adoption waits.
+    mutating func waitForQuarantinedKeys(_ effects: borrowing Effects) -> Bool {
         guard adoption != nil, request.waitsOutQuarantine else { return false }
         let tally = machine.attempt.tally
         let quarantined = tally.failed.filter { tally[$0].isQuarantined }

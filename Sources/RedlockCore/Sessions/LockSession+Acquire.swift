@@ -128,7 +128,8 @@ extension LockSession {
             abandon(.denied, effects: &effects)
             return nil
         }
-        var refusal = refusal(awaitsQuarantinedKeys(effects) ? .unavailable : reason, policy: effects.policy)
+        let waitsForKeys = waitForQuarantinedKeys(effects)
+        var refusal = refusal(waitsForKeys ? .unavailable : reason, policy: effects.policy)
         let outageEnd = updateOutageAllowance(effects) ? outageAllowance.end : .distantPast
         let isRetried = refusals.decideRetry(
             of: machine.attempt, for: request, outageEnd: outageEnd, marking: &refusal,

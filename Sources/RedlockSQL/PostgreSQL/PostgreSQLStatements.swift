@@ -244,8 +244,8 @@ struct PostgreSQLStatements {
         SELECT coalesce(sender.flush_lsn, slot.restart_lsn) AS position, coalesce(slot.slot_name, activity.application_name) AS name
         FROM pg_stat_get_wal_senders() sender CROSS JOIN pg_stat_get_activity(sender.pid) activity
         LEFT JOIN pg_get_replication_slots() slot ON slot.active_pid = sender.pid
-        WHERE activity.datid IS NULL AND activity.application_name !~ '^(pg_receivewal|pg_basebackup|barman|wal-?g)'
-        AND (sender.state IS NULL OR sender.replay_lsn IS NOT NULL)
+        WHERE activity.datid IS NULL AND (sender.replay_lsn IS NOT NULL OR sender.state IS NULL AND activity.application_name
+        NOT IN ('pg_receivewal', 'pg_basebackup', 'barman_receive_wal', 'barman_streaming_backup'))
         ORDER BY position LIMIT 1) slowest WHERE position IS NOT NULL
         """
 

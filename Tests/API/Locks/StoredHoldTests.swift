@@ -75,6 +75,20 @@ struct StoredHoldTests {
         withExtendedLifetime(stray) {}
     }
 
+    @Test("With a long TTL, the key of a failed attempt neither delays nor refuses the work")
+    func longStrayKey() async throws {
+        let nodes = InMemoryNodes(3, clock: clock)
+        var configuration = Redlock.Configuration()
+        configuration.ttl = .seconds(120)
+        let redlock = try Redlock(nodes: nodes, configuration: configuration)
+        let short = LockKind.exclusive(holdingAtLeast: .zero)
+        let stray = try await redlock.acquire("job", short, waitingUpTo: .zero, autoRenew: false)
+        for node in nodes.prefix(2) { node.deleteKey("job") }
+        let other = try Redlock(nodes: nodes, configuration: configuration)
+        #expect(try await refusal(by: other, after: .seconds(2)) == nil)
+        withExtendedLifetime(stray) {}
+    }
+
     @Test("The key that one node has kept of a ticket is no hold")
     func staleTicket() async throws {
         let nodes = InMemoryNodes(3, clock: clock)

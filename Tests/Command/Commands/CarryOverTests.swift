@@ -44,6 +44,16 @@ struct CarryOverTests {
         try await cluster.expect("$R admin carry-over $LOOK", exits: 69)
     }
 
+    @Test("A hold on one node is known by its mark: status names it, and carry-over copies it with a warning")
+    func minorityHold() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        cluster.nodes[0].command("SET", "a", String(repeating: "1", count: 32) + "686f6c64", "EX", "3600")
+        try await cluster.expect("$R status $LOOK a", exits: 1, saying: "except for requests with a minimum hold")
+        try await cluster.expect("$RUN -n --at-least 1h a -- true", exits: 75, saying: "--owner 111111111111")
+        try await cluster.expect("$R admin carry-over $LOOK", saying: "if it is stale")
+        #expect(!cluster.values(of: "a").contains(nil))
+    }
+
     @Test("carry-over copies job records in pages")
     func recordsInPages() async throws {
         let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))

@@ -63,6 +63,16 @@ struct ServerInfoReaderTests {
         #expect((diskSync == .everySecond) == (setting == "no"))
     }
 
+    @Test(
+        "A server that can be asked may rewrite its log, unless it syncs nothing meanwhile", arguments: ["yes", "no"])
+    func rewriteWithConfirmation(setting: String) {
+        let settings = Reply.list(["appendfsync", "everysec", "no-appendfsync-on-rewrite", setting].map(Reply.text))
+        let replies = Array(repeating: Reply.null, count: 7) + [settings]
+        let info = InfoText("aof_enabled:1\r\naof_rewrite_in_progress:1")
+        let persistence = ServerInfo.Persistence(info, replies: replies, synced: 5)
+        #expect((persistence.diskSync == .everySecond) == (setting == "no") && persistence.syncedOffset == 5)
+    }
+
     @Test("The slowest replica that is online gives the replicated offset, unless one has none")
     func offsets() {
         let offsets = persistence(

@@ -55,13 +55,16 @@ struct MinimumHolds: Monitor {
     private func checkMinority(before lease: ObservedLease, in run: RunState, findings: inout Findings) {
         let length = lease.request.minimumHold ?? .zero
         guard length.count > run[attempt: lease.attempt].ttl, !run.options.scripted else { return }
+        // With a long TTL, the guarantees let such a hold end one TTL early.
+        let ttl = run[attempt: lease.attempt].ttl
+        let margin = ttl > Settings.defaultTTL.count ? ttl + 5 * Format.second : 0
         for node in run.clients[lease.client].nodes {
             let since = lease.start - run.options.reconnectBound
             guard run.nodes[node].isRunning, run.isQuiet(lease.client, node: node, since: since),
                 run[client: lease.client, node: node].readyAt < lease.start,
                 let key = run.nodes[node].liveKeys(lease.resource, at: run.now).first, worked.contains(key.attempt),
                 let earlier = run[attempt: key.attempt].lease.map({ run.leases[$0] }),
-                run.now < earlier.start + (earlier.request.minimumHold?.count ?? 0)
+                run.now + margin < earlier.start + (earlier.request.minimumHold?.count ?? 0)
             else { continue }
             findings.violate(
                 .minimumHold,
