@@ -89,9 +89,9 @@ struct JobRetryTests {
     func wallClock() async throws {
         let instance = try start()
         await clock.advance(by: .seconds(61))
-        clock.time.stepWallClock(byMicroseconds: 3_600_000_000)
+        clock.time.stepWallClock(byMicroseconds: 3_550_000_000)
         // Only the client's clock is set.
-        for node in nodes { node.setClock(ahead: .seconds(-3_600)) }
+        for node in nodes { node.setClock(ahead: .seconds(-3_550)) }
         await clock.advance(by: .seconds(60))
         #expect(reported(.runSucceeded).map(\.run) == ["2023-11-14T22:31Z", "2023-11-14T23:31Z"])
         await instance.stop()

@@ -27,8 +27,8 @@ struct RunRequestTests {
         #expect(decisions == [.begin(attempt: 1), .decline(.tooLate)])
     }
 
-    @Test("A run's record is kept until the next due time, plus one hour for clock skew")
-    func lifetime() { #expect(request(run(due: 0)).lifetime == 3_660_000) }
+    @Test("A run's record is kept until the next due time, plus two hours for clock skew")
+    func lifetime() { #expect(request(run(due: 0)).lifetime == 7_260_000) }
 
     @Test("Without a job record, a run is skipped only if it was due before the schedule began")
     func firstRun() {

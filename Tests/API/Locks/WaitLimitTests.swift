@@ -27,7 +27,7 @@ struct WaitLimitTests {
     }
 
     @Test(
-        "The limit ends the wait for a slow minority: a minimum hold begins, and a job does not",
+        "The limit ends the wait for a slow minority, which may have a record or a minimum hold",
         arguments: [true, false])
     func slowMinority(isJob: Bool) async throws {
         let nodes = InMemoryNodes(3, clock: clock)
@@ -45,12 +45,8 @@ struct WaitLimitTests {
         await nodes.wait { $0.isHeld("r") }
         try await Task.sleep(for: .milliseconds(200))
         await clock.advance(by: .milliseconds(100))
-        if isJob {
-            let error = await #expect(throws: RedlockError.self) { try await call.value }
-            #expect(error?.code == .unavailable)
-        } else {
-            #expect(try await call.value == 7)
-        }
+        let error = await #expect(throws: RedlockError.self) { try await call.value }
+        #expect(error?.code == .unavailable)
     }
 
     @Test("A body that has begun is not interrupted, and its value or error is passed on")

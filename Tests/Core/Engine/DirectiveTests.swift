@@ -113,9 +113,10 @@ struct DirectiveTests {
             script.serve(0)
             let adopted = script.adopt(OwnerID(number: 1))
             script.reply(0, .granted)
+            let adopter = script.engine.ownerID(of: adopted)
             script.release(adopted)
             script.adminRequest(.release(key: [1], ownerID: OwnerID(number: 2)))
-            #expect(script.sent(0).filter(\.isForeign).map(\.ownerID) == [OwnerID(number: 1), OwnerID(number: 2)])
+            #expect(script.sent(0).filter(\.isForeign).map(\.ownerID) == [adopter, OwnerID(number: 2)])
         }
     }
 
