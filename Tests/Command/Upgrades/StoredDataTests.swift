@@ -51,8 +51,10 @@ struct StoredDataTests {
             _ = try? server.ask(
                 "/v3/lease/grant", request: .record(["ID": .string(words[3]), "TTL": .string(words[1])]))
         }
-        try await load(
-            dump, by: #"etcdctl --endpoints 127.0.0.1:\#(server.port) put --lease "$(printf %x "$lease")" "$key""#)
+        // The second line of a hold begins with its end by the wall clock, which moves with the TTL.
+        let moveEnd = #"sed "2s/^[0-9]*/$(($(date +%s) + ttl))/""#
+        let put = #"etcdctl --endpoints 127.0.0.1:\#(server.port) put --lease "$(printf %x "$lease")" "$key""#
+        try await load(dump, by: "\(moveEnd) | \(put)")
         try await adopt(server.url)
         try await LeftData(url: server.url, tickets: dump.tickets).expectWhole()
     }
