@@ -5,7 +5,7 @@ package enum Boxed<Value: Sendable>: Sendable {
     case empty
     indirect case full(Value)
 
-    package init(wrappedValue: Value?) { self = wrappedValue.map(Self.full) ?? .empty }
+    package init(wrappedValue: Value?) { self = if let wrappedValue { .full(wrappedValue) } else { .empty } }
 
     package var wrappedValue: Value? {
         get { if case .full(let value) = self { value } else { nil } }
