@@ -13,7 +13,7 @@ enum CarryOverCommand {
         options: ReadOnlyClient.options + [ClientOptions.quarantine],
         notes: """
             Specify both node lists: REDLOCK_NODES='old,old,old | new,new,new'.
-            They are copied to every node that lacks them, old or new.
+            Each key is copied to every node that lacks it, old or new.
             Specify a single list to populate an empty replacement server.
             Copies everything unless RESOURCE is given. Safe to run again.
             exit: 0 everything was copied, 64 wrong arguments, 69 incomplete
