@@ -22,6 +22,10 @@ struct EtcdCommandPlan: Sendable {
         var revision: Int64
         /// The server's time when it granted `lease`, in seconds since 1970; nil if the server did not report it.
         var date: Int64?
+        /// The ID of the etcd lease for the queue entry, if the request stays in the queue.
+        var waiterLease: Int64 = 0
+        /// For a release, the turn key of the waiter that was first when the lock was granted.
+        var successor: [UInt8]?
     }
 
     /// What a renewal or a release writes for a lock with a minimum hold.
@@ -46,7 +50,14 @@ struct EtcdCommandPlan: Sendable {
     /// Interprets the transaction's result. `date` is the server's clock, in seconds since 1970.
     var outcome: @Sendable (_ result: JSON, _ date: Int64) -> Outcome
     /// The command that this plan implements; nil for a follow-up plan from ``Outcome/instead(_:)``.
-    private(set) var command: Command?
+    var command: Command?
+    /// The request's place, if the transaction changes or renews its queue entry.
+    var place: EtcdPlace?
+    /// Returns the ``Context/successor`` in the result of a grant.
+    var successor: @Sendable (_ result: JSON) -> [UInt8]? = { _ in nil }
+
+    /// The queue entry, if the transaction needs an etcd lease for it.
+    var stayingEntry: WaitQueue.Entry? { place.flatMap { $0.entry.staysInQueue ? $0.entry : nil } }
 
     /// Interprets the result of a transaction that libcurl has sent twice. Only a release cannot tell its own effect
     /// from a loss of the key. If no other client has the lock, that makes no difference.
@@ -62,27 +73,24 @@ struct EtcdCommandPlan: Sendable {
 
 extension EtcdCommandPlan {
     /// The remaining time that is reported for a key whose etcd lease has expired. etcd deletes such a key soon.
-    private static let overdueTime = Nanoseconds.milliseconds(100)
+    static let overdueTime = Nanoseconds.milliseconds(100)
 
-    /// Creates the plan for a command.
-    ///
-    /// - Parameter label: The holder name to store with the locks that this client acquires.
-    init(_ command: Command, label: String = "") {
-        self.init(of: command, label: label)
+    init(_ command: Command, client: EtcdClient = EtcdClient()) {
+        self.init(of: command, client: client)
         self.command = command
     }
 
-    private init(of command: Command, label: String) {
+    private init(of command: Command, client: EtcdClient) {
         let identity: @Sendable (Context) -> JSON = { _ in
             EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.marker)])
         }
         switch (command.operation, Capabilities.etcd.refusal(of: command)) {
-        // etcd has no clock query, so this plan creates an error reply itself. Send a dummy read first, because the
-        // client takes any reply as proof that the node is responsive.
-        case (.ask(.clock), let refusal?): self.init([], request: identity) { _ in refusal }
         case (_, let refusal?): self.init(answering: refusal)
-        case (.verb(let verb), nil): self.init(verb, of: command, label: label)
-        case (.ask(.key), nil): self.init(reading: command.key, at: EtcdKeys.lock(command.key))
+        case (.verb(let verb), nil): self.init(verb, of: command, client: client)
+        case (.keepPlace, nil): self.init(keeping: EtcdPlace(command.key, entry: command.entry, client: client))
+        case (.ask(.key), nil):
+            self.init(
+                reading: command.key, at: EtcdKeys.lock(command.key), queue: EtcdPlace(command.key, client: client))
         case (.ask(.value), nil): self.init(reading: command.key, at: EtcdKeys.value(command.key))
         case (.write(let value, let milliseconds), nil):
             self.init(writing: value, to: command.key, seconds: milliseconds.map(Self.seconds))
@@ -108,11 +116,15 @@ extension EtcdCommandPlan {
             // grant leases. So request an etcd lease too.
             if text == old { seconds = Capabilities.etcd.shortestTTL.secondsRoundedUp }
         case (.ask(.clock), nil):
-            preconditionFailure("etcd has no wall clock")
+            // etcd has no clock query, but each response has a date.
+            self.init(request: identity) { _, date in
+                .answer(.clock(microseconds: Int64(UInt32(clamping: date)) * 1_000_000))
+            }
         }
     }
 
-    private init(_ verb: Verb, of command: Command, label: String) {
+    private init(_ verb: Verb, of command: Command, client: EtcdClient) {
+        let label = client.label
         let key = command.key
         let ownerID = command.ownerID
         let storeKey = EtcdKeys.lock(key)
@@ -121,8 +133,8 @@ extension EtcdCommandPlan {
         switch verb {
         case .acquire(let milliseconds, let acquisition):
             self.init(
-                acquiring: key, value: value, seconds: Self.seconds(milliseconds), acquisition: acquisition,
-                announces: command.announcesGrant)
+                acquiringAt: EtcdPlace(key, entry: acquisition == .plain ? nil : command.entry, client: client),
+                value: value, seconds: Self.seconds(milliseconds), acquisition: acquisition)
         case .raise(let token):
             self.init(key) { _ in
                 EtcdRequest.transaction(
@@ -151,13 +163,7 @@ extension EtcdCommandPlan {
             self.init(
                 repairing: key, ownerID: ownerID, value: value, seconds: Self.seconds(milliseconds), holding: holding)
         case .release(.nothing):
-            self.init(key) { _ in
-                EtcdRequest.transaction(
-                    if: Self.isHeld(storeKey, by: ownerID), success: [EtcdRequest.delete(storeKey)],
-                    else: [EtcdRequest.range(storeKey)])
-            } answer: {
-                $0.succeeded ? .released : .missing
-            }
+            self.init(releasingAt: EtcdPlace(key, entry: command.entry, client: client), ownerID: ownerID)
         case .release(.lock(let milliseconds)):
             let seconds = Self.seconds(milliseconds)
             self.init(key, seconds: seconds) { context in
@@ -193,7 +199,7 @@ extension EtcdCommandPlan {
         }
     }
 
-    private static let tooFewResponses = Answer.failed(.invalid, "too few responses")
+    static let tooFewResponses = Answer.failed(.invalid, "too few responses")
 
     private init(answering answer: Answer) {
         self.init { _, _ in .answer(answer) }
@@ -210,7 +216,7 @@ extension EtcdCommandPlan {
 
     /// Returns the conditions that test whether a lock has this owner ID. A lock's value is `OWNER LABEL`, and etcd has
     /// no prefix test. So the conditions check that the value sorts between `OWNER` and `OWNER!`.
-    private static func isHeld(_ storeKey: [UInt8], by ownerID: OwnerID) -> [JSON] {
+    static func isHeld(_ storeKey: [UInt8], by ownerID: OwnerID) -> [JSON] {
         let value = [UInt8](ownerID.description.utf8)
         return [
             EtcdRequest.value(of: storeKey, is: .greater, value: value),
@@ -219,51 +225,9 @@ extension EtcdCommandPlan {
     }
 }
 
-// MARK: - Acquiring and extending
+// MARK: - Extending
 
 extension EtcdCommandPlan {
-    /// Creates a plan that sets the key if it is free.
-    ///
-    /// - Parameter revision: The revision of a key whose minimum hold is over (see ``EtcdHold``); zero for no key.
-    private init(
-        acquiring key: [UInt8], value: [UInt8], seconds: Int64, acquisition: Verb.Acquisition,
-        announces: Bool = false, replacing revision: Int64 = 0
-    ) {
-        let storeKey = EtcdKeys.lock(key)
-        let raise = acquisition.proposedToken.map { [Self.raise(key, to: $0)] } ?? []
-        self.init(key: key, seconds: seconds) { context in
-            let notice = announces ? [EtcdRequest.put(EtcdKeys.notices + key, value: [], lease: context.lease)] : []
-            return EtcdRequest.transaction(
-                if: [EtcdRequest.revision(of: storeKey, is: .equal, revision: revision)],
-                success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)] + raise + notice,
-                else: [EtcdRequest.range(storeKey)])
-        } outcome: { result, date in
-            let responses = result.responses
-            guard result.succeeded else {
-                let pair = responses.first?.pair
-                // Each attempt has its own owner ID, so the first copy of a repeated request has set this key. Whether
-                // it has also stored the token is unknown, so that is offered again.
-                if let pair, let ownerID = pair.ownerID, pair.value == value {
-                    guard let token = acquisition.proposedToken else { return .answer(.granted) }
-                    return .instead(EtcdCommandPlan(Command(.verb(.raise(to: token)), key: key, ownerID: ownerID)))
-                }
-                guard acquisition != .plain || pair?.hold != nil || revision != 0 else { return .answer(.refused()) }
-                return Self.remaining(of: pair, at: date) { remaining in
-                    guard let remaining else {
-                        return .instead(
-                            EtcdCommandPlan(
-                                acquiring: key, value: value, seconds: seconds, acquisition: acquisition,
-                                replacing: pair?.revision ?? 0))
-                    }
-                    guard acquisition != .plain else { return .answer(.refused()) }
-                    return .answer(.refused(remaining: remaining, owner: pair?.ownerID ?? .anonymous))
-                }
-            }
-            guard responses.count > raise.count else { return .answer(Self.tooFewResponses) }
-            return .answer(raise.isEmpty ? .granted : Self.answer(toRaise: responses[1]))
-        }
-    }
-
     /// Creates a plan that extends the key's expiry to `seconds` from now if the key has this owner ID.
     ///
     /// The plan moves the key to another etcd lease. The move must never shorten the key's expiry, even if this request
@@ -321,7 +285,7 @@ extension EtcdCommandPlan {
     }
 
     /// Looks up the remaining time of a key. `outcome` gets nil if the key is missing, or its minimum hold is over.
-    private static func remaining(
+    static func remaining(
         of pair: EtcdPair?, at date: Int64, _ outcome: @escaping @Sendable (Nanoseconds?) -> Outcome
     ) -> Outcome {
         guard let pair else { return outcome(nil) }
@@ -338,7 +302,7 @@ extension EtcdCommandPlan {
 
 extension EtcdPair {
     /// The holder's owner ID; nil if another program wrote the key.
-    fileprivate var ownerID: OwnerID? { if case .lock(let ownerID, _) = StoredValue(value) { ownerID } else { nil } }
+    var ownerID: OwnerID? { if case .lock(let ownerID, _) = StoredValue(value) { ownerID } else { nil } }
 }
 
 // MARK: - Fencing tokens
@@ -361,7 +325,7 @@ extension EtcdCommandPlan {
 
     /// Returns a transaction that stores the token if it is higher than the key's fencing counter. If the key has no
     /// counter, the token is compared with the low-water mark, which stands in for all deleted counters.
-    private static func raise(_ key: [UInt8], to token: Int64) -> JSON {
+    static func raise(_ key: [UInt8], to token: Int64) -> JSON {
         let storeKey = EtcdKeys.counter(key)
         let put = EtcdRequest.put(storeKey, value: text(of: token))
         /// Writes the token if it is higher than the value of the key `bound`. If that key does not exist, runs
@@ -381,9 +345,8 @@ extension EtcdCommandPlan {
     }
 
     /// Converts the response to a ``raise(_:to:)`` transaction into a reply.
-    private static func answer(toRaise response: JSON) -> Answer {
-        var response = response
-        while let inner = response.transaction.responses.first { response = inner }
+    static func answer(toRaise response: JSON) -> Answer {
+        let response = response.innermost
         if response["response_put"] != nil { return .granted }
         let stored = response.pair.flatMap { token(of: $0.value) }
         return stored.map { .tooLow($0) }
@@ -407,8 +370,10 @@ extension EtcdCommandPlan {
         }
     }
 
-    private init(reading key: [UInt8], at storeKey: [UInt8]) {
-        let ranges = [EtcdRequest.range(storeKey), EtcdRequest.range(EtcdKeys.counter(key))]
+    private init(reading key: [UInt8], at storeKey: [UInt8], queue: EtcdPlace? = nil) {
+        let ranges =
+            [EtcdRequest.range(storeKey), EtcdRequest.range(EtcdKeys.counter(key))]
+            + (queue.map { [$0.readWaiters(Limits.reportedWaiters)] } ?? [])
         // Set `key`, so that this read waits for earlier writes to the same key. Otherwise the read could overtake a
         // write that needs two transactions.
         self.init(key: key, request: { _ in EtcdRequest.transaction(success: ranges) }) { result, date in
@@ -417,10 +382,13 @@ extension EtcdCommandPlan {
             let counter = responses[1].pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
             let pair = responses[0].pair
             return Self.remaining(of: pair, at: date) { remaining in
-                guard let pair, let remaining else { return .answer(.key(KeyReport(fencingCounter: counter))) }
-                let report = KeyReport(
-                    value: StoredValue(pair.value), remaining: remaining, fencingCounter: counter,
-                    revision: pair.revision)
+                var report = KeyReport(fencingCounter: counter)
+                if let pair, let remaining {
+                    report = KeyReport(
+                        value: StoredValue(pair.value), remaining: remaining, fencingCounter: counter,
+                        revision: pair.revision)
+                }
+                report.waiters = queue.map { responses[2].pairs.compactMap($0.waiter) } ?? []
                 return .answer(.key(report))
             }
         }

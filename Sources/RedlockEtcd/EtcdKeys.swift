@@ -12,9 +12,9 @@ enum EtcdKeys {
     /// and is attached to an etcd lease.
     static func lock(_ key: [UInt8]) -> [UInt8] { locks + key }
 
-    /// The prefix of empty keys whose writes announce a grant to the waiters; see `ReleaseRace`. They expire by
-    /// themselves, and nobody reads them.
-    static let notices = [UInt8]((prefix + "taken/").utf8)
+    /// The prefixes of the two keys of a waiter; see ``EtcdPlace``.
+    static let queues = [UInt8]((prefix + "queue/").utf8)
+    static let turns = [UInt8]((prefix + "turn/").utf8)
 
     /// Returns the name of a dummy key that protects an etcd lease from being revoked by other etcd users. Any user may
     /// revoke a lease without keys. Once this key is attached, revoking requires permission for the key.

@@ -71,6 +71,8 @@ final class EtcdNodeConnection {
             switch request {
             case .transaction(let requests): transact(requests)
             case .grant(let id, let seconds): grant(id, seconds: seconds)
+            case .grantForWaiters(let id, let seconds): grantForWaiters(id, seconds: seconds)
+            case .keepAlive(let id, let seconds): keepAlive(id, seconds: seconds)
             case .timeToLive(let lease): askTime(of: lease)
             }
         }
@@ -80,8 +82,16 @@ final class EtcdNodeConnection {
     }
 
     private func passAnswersOn() {
-        let answers = queue.takeAnswers()
+        let answers = queue.takeAnswers().map(refiningClock)
         if phase == .ready, !answers.isEmpty { handler(.answers(answers)) }
+    }
+
+    /// Adds the fraction of a second to the server's time. etcd's responses have only whole seconds, which are too coarse
+    /// to order waiters. So this machine's clock counts, as far as it agrees with them.
+    private func refiningClock(_ answer: Answer) -> Answer {
+        guard let date = answer.wallClock else { return answer }
+        let own = Nanoseconds.microseconds(time.wallMicroseconds)
+        return .clock(date == .zero ? own : min(max(own, date), date + .seconds(1)))
     }
 }
 
@@ -195,6 +205,28 @@ extension EtcdNodeConnection {
                 return queue.askForGrantAgain(seconds, at: time.nanoseconds)
             }
             queue.failGrant(seconds, kind: kind, reason: failure.text)
+        }
+    }
+
+    /// Creates an etcd lease for queue entries. It needs no anchor, because a lost entry costs only a waiter's place.
+    private func grantForWaiters(_ id: Int64, seconds: Int64) {
+        ask("/v3/lease/grant", request: .record(["ID": .string(String(id)), "TTL": .string(String(seconds))])) {
+            [self] _ in
+            queue.endRequestForWaiters(id: id, seconds: seconds, isAlive: true)
+        } failed: { [self] kind, failure in
+            // The ID is random, so an existing lease is that of the first copy of a repeated request.
+            let exists = failure.status == .failedPrecondition
+            queue.endRequestForWaiters(
+                id: id, seconds: seconds, isAlive: exists, error: exists ? nil : NodeError(kind, failure.text))
+        }
+    }
+
+    private func keepAlive(_ id: Int64, seconds: Int64) {
+        ask("/v3/lease/keepalive", request: .record(["ID": .string(String(id))])) { [self] response in
+            queue.endRequestForWaiters(
+                id: id, seconds: seconds, isAlive: response.value["result"]?.integer("TTL") ?? 0 > 0)
+        } failed: { [self] _, _ in
+            queue.endRequestForWaiters(id: id, seconds: seconds, isAlive: false)
         }
     }
 

@@ -22,6 +22,8 @@ struct EtcdQueue {
     enum Request {
         case transaction([JSON])
         case grant(id: Int64, seconds: Int64)
+        case grantForWaiters(id: Int64, seconds: Int64)
+        case keepAlive(id: Int64, seconds: Int64)
         case timeToLive(lease: Int64)
     }
 
@@ -35,11 +37,14 @@ struct EtcdQueue {
         }
 
         var plan: EtcdCommandPlan
+        /// The place of the command's first plan.
+        let place: EtcdPlace?
         let givenAt: Int64
         /// The time at which the command was last queued: initially ``givenAt``, and reset for each retry.
         var readyAt: Int64
         var state = State.unsent
         var tries = 0
+        var successor: [UInt8]?
         /// Whether the command may be delayed, for example by a TTL lookup. ``EtcdQueue`` times out only such commands.
         var isDelayed = false
 
@@ -58,6 +63,9 @@ struct EtcdQueue {
     /// The duration of the last transaction, in nanoseconds.
     private var roundTrip: Int64 = 0
     private var leases: EtcdLeases
+    private var waiterLeases = EtcdWaiterLeases()
+    /// The turn key of the first waiter at the time of a grant, by the holder's owner ID; see ``EtcdPlace``.
+    private var successors: [OwnerID: [UInt8]] = [:]
     /// The IDs of the etcd leases for which a TTL lookup is in flight.
     private var questions: Set<Int64> = []
     /// The sequence numbers of unsent acquires, by owner ID, so that a release can cancel its acquire. Any later
@@ -72,7 +80,7 @@ struct EtcdQueue {
     }
 
     mutating func take(_ plan: EtcdCommandPlan, at now: Int64) {
-        var entry = Entry(plan: plan, givenAt: now, readyAt: now)
+        var entry = Entry(plan: plan, place: plan.place, givenAt: now, readyAt: now)
         defer { entries.append(entry) }
         if plan.request == nil, case .answer(let answer) = plan.outcome(.null, 0) {
             return entry.state = .answered(answer)
@@ -81,16 +89,21 @@ struct EtcdQueue {
         let acquire = unsentAcquires.removeValue(forKey: command.ownerID)
         if plan.isAcquire { unsentAcquires[command.ownerID] = answered + entries.count }
         // If the acquire for this release has not been sent yet, send neither command. This saves two transactions for
-        // each cancelled lock request, which matters when many are cancelled at once.
-        if case .release(.nothing) = command.verb, let acquire {
-            fail(acquire - answered, reason: "not sent, because the lock was already released")
-            entry.state = .answered(.missing)
-        }
+        // each cancelled lock request, which matters when many are cancelled at once. A release that leaves a wait queue
+        // is still needed, because an earlier attempt may have joined it.
+        guard case .release(.nothing) = command.verb else { return }
+        entry.successor = successors.removeValue(forKey: command.ownerID)
+        guard let acquire else { return }
+        fail(acquire - answered, reason: "not sent, because the lock was already released")
+        if command.entry?.leavesQueue != true { entry.state = .answered(.missing) }
     }
 
     /// Removes and returns the replies at the front of the queue, up to the first command that has no reply yet.
     mutating func takeAnswers() -> [Answer] {
         let answers = entries.prefix { $0.answer != nil }.compactMap(\.answer)
+        for (entry, answer) in zip(entries, answers) {
+            if let place = entry.place { waiterLeases.record(answer, for: place, givenAt: entry.givenAt) }
+        }
         entries.removeFirst(answers.count)
         answered += answers.count
         return answers
@@ -117,7 +130,8 @@ extension EtcdQueue {
         leases.forget(endingBy: entries.first?.givenAt ?? now)
         giveUpLateCommands(at: now)
         // Put the transaction first, so that it gets a TCP connection that is already open.
-        let requests = beginTransaction(at: now) + beginGrants(at: now) + beginQuestions()
+        let forWaiters = extendWaiterLeases(at: now)
+        let requests = beginTransaction(at: now) + beginGrants(at: now) + forWaiters + beginQuestions()
         deadline = entries.compactMap { deadline(of: $0) }.min().map { $0 + 1 }
         return requests
     }
@@ -152,8 +166,23 @@ extension EtcdQueue {
 
     /// Returns the context for the command's transaction; nil if the command is still waiting for an etcd lease.
     private func context(of entry: Entry) -> EtcdCommandPlan.Context? {
+        var context = lockContext(of: entry)
+        context?.successor = entry.successor
+        guard let queueEntry = entry.plan.stayingEntry else { return context }
+        guard let lease = waiterLeases.id(for: queueEntry, givenAt: entry.readyAt) else { return nil }
+        context?.waiterLease = lease
+        return context
+    }
+
+    private func lockContext(of entry: Entry) -> EtcdCommandPlan.Context? {
         guard let seconds = entry.plan.seconds else { return EtcdCommandPlan.Context(lease: 0, revision: 0) }
         return leases.context(for: seconds, givenAt: entry.readyAt)
+    }
+
+    private mutating func extendWaiterLeases(at now: Int64) -> [Request] {
+        entries.filter(\.isUnsent).compactMap { entry in
+            entry.plan.stayingEntry.flatMap { waiterLeases.request(for: $0, givenAt: entry.readyAt, at: now) }
+        }
     }
 
     private mutating func beginTransaction(at now: Int64) -> [Request] {
@@ -178,7 +207,7 @@ extension EtcdQueue {
     }
 
     private mutating func beginGrants(at now: Int64) -> [Request] {
-        var lacking = entries.indices.filter { entries[$0].isUnsent && context(of: entries[$0]) == nil }
+        var lacking = entries.indices.filter { entries[$0].isUnsent && lockContext(of: entries[$0]) == nil }
         // Move the acquires to the end, so that the commands for held locks get their etcd leases first.
         lacking = lacking.filter { !entries[$0].plan.isAcquire } + lacking.filter { entries[$0].plan.isAcquire }
         var requests: [Request] = []
@@ -218,6 +247,11 @@ extension EtcdQueue {
             let plan = entries[index].plan
             let outcome = wasRepeated ? plan.outcome(ofRepeated: result, date: date) : plan.outcome(result, date)
             apply(outcome, to: index, at: now)
+            if let ownerID = plan.command?.ownerID, let successor = plan.successor(result) {
+                // Some leases expire without a release.
+                if successors.count >= Limits.watchedResources { successors = [:] }
+                successors[ownerID] = successor
+            }
         }
     }
 
@@ -236,7 +270,10 @@ extension EtcdQueue {
     /// Handles a transaction that etcd rejected without changing anything.
     mutating func failTransaction(_ kind: NodeError.Kind, reason: String, isLeaseMissing: Bool, at now: Int64) {
         // Discard all cached etcd leases, because one has been revoked and the error does not identify which.
-        if isLeaseMissing { leases.forget(endingBy: .max) }
+        if isLeaseMissing {
+            leases.forget(endingBy: .max)
+            waiterLeases.forgetAll()
+        }
         for index in takeTransaction(at: now) {
             if isLeaseMissing {
                 sendAgain(index, orFailWith: reason, at: now)
@@ -280,7 +317,18 @@ extension EtcdQueue {
     mutating func failGrant(_ seconds: Int64, kind: NodeError.Kind, reason: String) {
         leases.endGrant(seconds, isGranted: false)
         for (index, entry) in entries.enumerated() where entry.isUnsent && entry.plan.seconds == seconds {
-            if context(of: entry) == nil { fail(index, reason: reason, kind: kind) }
+            if lockContext(of: entry) == nil { fail(index, reason: reason, kind: kind) }
+        }
+    }
+
+    /// Handles the result of a grant or a keep-alive for queue entries. A failed grant fails the commands that need it.
+    mutating func endRequestForWaiters(id: Int64, seconds: Int64, isAlive: Bool, error: NodeError? = nil) {
+        waiterLeases.endRequest(id: id, seconds: seconds, isAlive: isAlive)
+        guard let error else { return }
+        for (index, entry) in entries.enumerated() where entry.isUnsent {
+            if entry.plan.stayingEntry.map(EtcdWaiterLeases.seconds) == seconds {
+                fail(index, reason: error.text, kind: error.kind)
+            }
         }
     }
 

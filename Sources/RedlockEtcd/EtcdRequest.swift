@@ -34,6 +34,13 @@ enum EtcdRequest {
 
     static func isMissing(_ key: [UInt8]) -> JSON { revision(of: key, is: .equal, revision: 0) }
 
+    /// Returns the condition that no key is in the range `key..<end`.
+    static func isEmpty(_ key: [UInt8], to end: [UInt8]) -> JSON {
+        .record([
+            "key": encoded(key), "range_end": encoded(end), "target": "MOD", "result": "EQUAL", "mod_revision": "0",
+        ])
+    }
+
     private static func compare(
         _ key: [UInt8], comparison: Comparison, target: String, member: String, value: JSON
     ) -> JSON {
@@ -76,23 +83,23 @@ enum EtcdRequest {
         ])
     }
 
-    static func delete(_ key: [UInt8]) -> JSON { .record(["request_delete_range": .record(["key": encoded(key)])]) }
+    /// Returns an operation that reads the first keys in the range `key..<end`, and counts all of them.
+    static func first(_ limit: Int, from key: [UInt8], to end: [UInt8]) -> JSON {
+        .record(["request_range": range(key, to: end, limit: limit)])
+    }
+
+    /// - Parameter returnsPair: Whether the response has the deleted key.
+    static func delete(_ key: [UInt8], returnsPair: Bool = false) -> JSON {
+        .record(["request_delete_range": .record(["key": encoded(key), "prev_kv": returnsPair ? true : nil])])
+    }
 
     /// Returns a request that watches for the deletion of `key`, or of any key in `key..<end` if `end` is given.
     static func watchDeletions(of key: [UInt8], to end: [UInt8]? = nil) -> JSON {
-        watch(["key": encoded(key), "range_end": end.map(encoded), "filters": .array(["NOPUT"])])
-    }
-
-    /// Returns a request that watches for the writes of all keys with a prefix, from this revision on.
-    static func watchWrites(under prefix: [UInt8], from revision: Int64) -> JSON {
-        watch([
-            "key": encoded(prefix), "range_end": encoded(EtcdKeys.end(of: prefix)),
-            "start_revision": .string(String(revision)), "filters": .array(["NODELETE"]),
+        .record([
+            "create_request": .record([
+                "key": encoded(key), "range_end": end.map(encoded), "filters": .array(["NOPUT"]),
+            ])
         ])
-    }
-
-    private static func watch(_ fields: KeyValuePairs<String, JSON?>) -> JSON {
-        .record(["create_request": .record(fields)])
     }
 
     private static func encoded(_ bytes: [UInt8]) -> JSON { .string(Base64.encode(bytes)) }
@@ -112,6 +119,17 @@ extension JSON {
 
     /// The first key-value pair in a range response.
     var pair: EtcdPair? { self["response_range"]?.elements(of: "kvs").first.flatMap { EtcdPair($0) } }
+
+    /// All key-value pairs in a range response.
+    var pairs: [EtcdPair] { self["response_range"]?.elements(of: "kvs").compactMap { EtcdPair($0) } ?? [] }
+
+    /// The pair in the response to a deletion that has asked for it.
+    var deletedPair: EtcdPair? {
+        self["response_delete_range"]?.elements(of: "prev_kvs").first.flatMap { EtcdPair($0) }
+    }
+
+    /// The response to the first operation that a nest of transactions has run.
+    var innermost: JSON { transaction.responses.first?.innermost ?? self }
 
     func elements(of key: String) -> [JSON] { if case .array(let elements)? = self[key] { elements } else { [] } }
 

@@ -14,7 +14,7 @@ package final class EtcdTransport: Transport {
     }
 
     private let loop: EventLoop
-    private let label: String
+    private let identity: EtcdClient
     private let timeLimit: Nanoseconds?
     private let isReadOnlyClient: Bool
     private let listenerClient: HTTPClient
@@ -39,7 +39,7 @@ package final class EtcdTransport: Transport {
     ) {
         self.loop = loop
         self.isReadOnlyClient = isReadOnlyClient
-        label = identity.label
+        self.identity = EtcdClient(label: identity.label)
         timeLimit = nodeTimeout.map { $0 * Capabilities.etcd.roundTrips }
         listenerClient = HTTPClient(loop: loop)
         nodes = addresses.map { Node(address: $0, resolvers: $0.members.map { Resolver($0, loop: loop) }) }
@@ -116,11 +116,10 @@ package final class EtcdTransport: Transport {
     package func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) {
         guard let handler = spacingSignIns(at: node, handler) else { return }
         let address = nodes[node].address
-        let makeSession = { [unowned self] in
+        let session =
             nodes[node].connections.current?.session.map { EtcdSession(listenerClient, beside: $0) }
-        }
-        let session = makeSession() ?? EtcdSession(listenerClient, to: address, member: address.endpoint)
-        let listener = EtcdListener(session, makeSession: makeSession, handler: handler)
+            ?? EtcdSession(listenerClient, to: address, member: address.endpoint)
+        let listener = EtcdListener(session, of: identity, handler: handler)
         nodes[node].listener = listener
         listener.open()
     }
@@ -144,13 +143,13 @@ package final class EtcdTransport: Transport {
 
     package func send(_ command: Command, to nodes: NodeSet) {
         isUnflushed = true
-        let plan = EtcdCommandPlan(command, label: label)
+        let plan = EtcdCommandPlan(command, client: identity)
         for node in nodes { self.nodes[node].connections.current?.take(plan) }
     }
 
     package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
         isUnflushed = true
-        nodes[node].listener?.take(isWanted, key: key)
+        nodes[node].listener?.take(isWanted)
     }
 
     package func flush() {

@@ -65,7 +65,7 @@ internal import RedlockCore
     ///
     /// - Parameter bodyBytes: The maximum size of a response body, or of one line of a streamed response. The default
     ///   is enough for a full batch of commands.
-    init(loop: EventLoop, bodyBytes: Int = 1 << 20) {
+    init(loop: EventLoop, bodyBytes: Int = 4 << 20) {
         self.bodyBytes = bodyBytes
         self.loop = loop
         unsafe multi = Self.isReady ? redlock_curl_multi_init(libcurl) : nil

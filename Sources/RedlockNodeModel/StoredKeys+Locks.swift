@@ -25,7 +25,8 @@ extension StoredKeys {
         switch command.verb {
         case .acquire(let milliseconds, .plain):
             let current = keys[resources[0]]
-            guard current == nil else { return (.refused(), .nothing) }
+            let hasWaiters = queueing == .checking && !waiters(of: resources[0], at: wall).isEmpty
+            guard current == nil, !hasWaiters else { return (.refused(), .nothing) }
             set(entry(milliseconds), resources: resources)
             return (.granted, .set(over: current))
         case .acquire(let milliseconds, let form):
@@ -96,13 +97,13 @@ extension StoredKeys {
         if let token, let refusal = refusal(resources, offer: token) { return (refusal, .nothing) }
         set(entry, resources: resources)
         for resource in resources { leave(command, resource: resource) }
-        if command.announcesGrant, !hasQueues { published.append((resources[0], .taken)) }
         return (token.map { accept($0, resources: resources, at: wall) } ?? .granted, .set(over: nil))
     }
 
     /// Returns the refusal for an acquire, or nil if the lock can be granted. A refused request joins the wait queue of
     /// the resource that blocks it.
     private mutating func refusal(of command: Command, resources: [Int], at wall: Int64) -> Answer? {
+        guard queueing != .checking else { return checkQueue(for: command, resource: resources[0], at: wall) }
         let taken = resources.firstIndex { held($0) != nil }
         guard
             let name = taken

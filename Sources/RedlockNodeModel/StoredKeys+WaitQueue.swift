@@ -4,6 +4,16 @@ package import RedlockCore
 // Redis.
 
 extension StoredKeys {
+    /// How a node keeps a free lock for its first waiter.
+    package enum Queueing: Sendable {
+        /// Redis reserves the key, so that a plain SET fails.
+        case reserving
+        /// SQL and etcd check the queue in every acquire.
+        case checking
+        /// The release of another library neither reserves the key nor notifies a waiter.
+        case ignoring
+    }
+
     /// An entry of a wait queue. Times are milliseconds of the node's wall clock.
     package struct QueueEntry: Sendable {
         package var waiter: WaitQueue.Waiter
@@ -60,6 +70,14 @@ extension StoredKeys {
             queues[resource].entries.remove(at: index)
         }
         guard queues[resource].entries.count < Limits.waiters else { return }
+        place(command, resource: resource, at: wall)
+    }
+
+    /// Adds or replaces the request's entry, and leaves all others as they are.
+    mutating func place(_ command: Command, resource: Int, at wall: Int64) {
+        leave(command, resource: resource)
+        let lifetime = command.queueLifetime
+        guard lifetime > 0 else { return }
         if queues[resource].entries.isEmpty { queues[resource].expiresAt = 0 }
         let waiter = WaitQueue.Waiter(order: command.order, want: Want(command.mode))
         let entry = QueueEntry(waiter: waiter, expiresAt: wall + lifetime, lifetime: lifetime)
@@ -91,14 +109,22 @@ extension StoredKeys {
     }
 
     mutating func afterRelease(_ command: Command, resource: Int, isDeleted: Bool, at wall: Int64) {
-        guard hasQueues else {
-            if isDeleted { published.append((resource, .free)) }
-            return
+        guard isDeleted || command.queueLifetime == 0 else { return }
+        switch queueing {
+        case .ignoring: break
+        case .checking: notifyHead(after: command, resource: resource, isDeleted: isDeleted, at: wall)
+        case .reserving:
+            join(command, resource: resource, at: wall)
+            serveHead(after: command, resource: resource, mayShare: true, at: wall)
         }
-        let stopsWaiting = command.queueLifetime == 0
-        guard isDeleted || stopsWaiting else { return }
-        join(command, resource: resource, at: wall)
-        serveHead(after: command, resource: resource, mayShare: true, at: wall)
+    }
+
+    mutating func keepPlace(of command: Command, resource: Int, at wall: Int64) -> Answer {
+        let entries = queueing == .checking ? waiters(of: resource, at: wall) : queues[resource].entries
+        guard !isReplica, entries.contains(where: { $0.waiter.order == command.order }) else { return .missing }
+        place(command, resource: resource, at: wall)
+        if queueing != .checking { queues[resource].expiresAt = wall + command.queueLifetime }
+        return held(resource).map { .refused(owner: $0.owner) } ?? .missing
     }
 }
 
@@ -106,7 +132,7 @@ extension Command {
     var order: WaitQueue.Order { entry?.order ?? .last }
 
     /// The lifetime of the request's wait queue entry, in milliseconds; zero if the request does not wait.
-    fileprivate var queueLifetime: Int64 { Int64(entry?.milliseconds ?? 0) }
+    var queueLifetime: Int64 { Int64(entry?.milliseconds ?? 0) }
 }
 
 extension StoredKeys.Entry {

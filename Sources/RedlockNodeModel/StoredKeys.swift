@@ -117,9 +117,7 @@ package struct StoredKeys: Sendable {
     private var flushedScripts: Set<Script> = []
     /// Whether the server runs commands as scripts that must be loaded first. Only Redis does.
     package var hasScripts = true
-    /// Whether the node has wait queues. With queues, a release notifies the first waiter. Without them, a release
-    /// publishes that the key is free.
-    package var hasQueues = true
+    package var queueing = Queueing.reserving
 
     /// Whether the server is a replica, which refuses writes.
     package var isReplica = false
@@ -295,6 +293,7 @@ extension StoredKeys {
         }
         dropExpired(resource, at: reading)
         switch command.operation {
+        case .keepPlace: return (keepPlace(of: command, resource: resource, at: Self.wall(reading)), .nothing)
         case .verb:
             guard loadScript(of: command) else { return (Self.unknownScript, .nothing) }
             return executeOnSharedHolders(command, origin: origin, resource: resource, at: Self.wall(reading))

@@ -25,6 +25,15 @@ extension Answer {
         }
     }
 
+    /// Converts one result of ``Script/keepPlaces``.
+    init(place reply: Reply) {
+        switch reply {
+        case .integer(0): self = .missing
+        case .text(let value): self = .refused(owner: OwnerID(value.utf8) ?? .anonymous)
+        default: self = .failed(NodeError(reply))
+        }
+    }
+
     /// Parses the array that a script returns when it refuses a request. Returns nil if the array is malformed.
     private static func refusal(_ parts: [Reply]) -> Answer? {
         func integer(_ index: Int) -> Int64? {

@@ -88,7 +88,14 @@ struct AnswerReader {
         }
         switch expected[oldest].operation {
         case .verb(let verb) where expected[oldest].count > 1:
-            readBatch(reply, of: verb, count: Int(expected[oldest].count), into: &answers)
+            readBatch(reply, into: &answers) {
+                // ``Script/releaseBatch`` returns 2 for a lock that it skipped because of waiters.
+                $0 == .integer(2) ? .resendUnbatched(reason: "the lock has waiters") : Answer($0, to: verb)
+            }
+        case .keepPlace where expected[oldest].count > 1: readBatch(reply, into: &answers, Answer.init(place:))
+        case .keepPlace:
+            let result: Reply = if case .list(let results) = reply, results.count == 1 { results[0] } else { reply }
+            add(Answer(place: result), to: &answers)
         case .verb(let verb):
             add(Answer(reply, to: verb), to: &answers)
         case nil where expected[oldest].count == 1:
@@ -124,17 +131,14 @@ struct AnswerReader {
 
     /// Appends an answer for each command of a batch. Commands that the batch did not execute are resent individually,
     /// and then report their own errors.
-    private mutating func readBatch(_ reply: Reply, of verb: Verb, count: Int, into answers: inout [Answer]) {
+    private mutating func readBatch(_ reply: Reply, into answers: inout [Answer], _ answer: (Reply) -> Answer) {
+        let count = Int(expected[oldest].count)
         guard case .list(let results) = reply, results.count == count else {
             if !reply.rejectsAllWrites { takesBatches = false }
             for _ in 0..<count { add(.resendUnbatched(reason: NodeError(reply).text), to: &answers) }
             return
         }
-        for result in results {
-            // ``Script/releaseBatch`` returns 2 for a lock that it skipped because of waiters.
-            let hasWaiters = result == .integer(2)
-            add(hasWaiters ? .resendUnbatched(reason: "the lock has waiters") : Answer(result, to: verb), to: &answers)
-        }
+        for result in results { add(answer(result), to: &answers) }
     }
 }
 

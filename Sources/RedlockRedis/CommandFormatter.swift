@@ -34,6 +34,7 @@ package struct CommandFormatter {
             begin()
             if command.mode.hasSharedHolders { addShared(verb, of: command) } else { addExclusive(verb, of: command) }
             return end()
+        case .keepPlace: return formatPlaces([command], as: command.scriptMode)
         case .ask: return parts(of: command).flatMap(\.self)
         case .replaceMarker(let text, let old):
             let deadline = DataLossMarker(text)?.writeDeadline.map { String($0.millisecondsRoundedUp) }
@@ -170,6 +171,7 @@ package struct CommandFormatter {
 
     /// Encodes a batch as one script call.
     mutating func format(_ batch: BatchScript) -> [UInt8] {
+        guard batch.form != .keepPlace else { return formatPlaces(batch.commands, as: .source) }
         begin()
         switch batch.commands[0].verb {
         case .extend(let milliseconds)
@@ -186,6 +188,19 @@ package struct CommandFormatter {
             for command in batch.commands { addQueue(of: command.key) }
             addOwnerIDs(of: batch)
             add("")
+        }
+        return end()
+    }
+
+    private mutating func formatPlaces(_ commands: [Command], as mode: Command.ScriptMode) -> [UInt8] {
+        begin()
+        add(Script.keepPlaces, as: mode, keyCount: 2 * commands.count)
+        for command in commands { add(command.key) }
+        for command in commands { addQueue(of: command.key) }
+        add("\(keys.ownChannel) \(Want.whole)".utf8 + label)
+        for command in commands {
+            let entry = command.entry ?? WaitQueue.Entry()
+            add([entry.order.description, String(entry.milliseconds)])
         }
         return end()
     }

@@ -45,6 +45,11 @@ struct SQLBatch {
         open.isEmpty ? answers.compactMap { $0 } : nil
     }
 
+    /// The places of the commands that concern a wait queue, with their replies.
+    var places: [(place: SQLPlace, answer: Answer)] {
+        zip(plans, answers).compactMap { plan, answer in plan.place.flatMap { place in answer.map { (place, $0) } } }
+    }
+
     /// Handles the results of a committed transaction.
     mutating func recordSuccess(_ results: [SQLResult]) {
         defer { plan() }
@@ -72,7 +77,7 @@ struct SQLBatch {
     mutating func recordFailure(_ failure: SQLFailure) {
         defer { plan() }
         mayJoinStatements = false
-        if statements.contains(where: { if case .together = $0 { true } else { false } }) { return }
+        if statements.contains(where: \.isCombined) { return }
         if failure.scope == .transient, repetitionsLeft > 0 {
             repetitionsLeft -= 1
             return

@@ -16,6 +16,8 @@ struct SQLCommandPlan: Sendable {
     /// The key for which this plan may insert a row; nil if the plan inserts no row.
     var newKey: [UInt8]?
     var isRelease = false
+    /// The place of an acquire or a release that joins or leaves a wait queue.
+    var place: SQLPlace?
 
     /// The remaining time, in milliseconds, that is reported for a key that another client is acquiring. The time is
     /// short so that a waiter retries soon.
@@ -36,11 +38,15 @@ extension SQLCommandPlan {
         switch command.operation {
         case .verb(let verb):
             self.init(verb, of: command, label: label)
-            if command.announcesGrant, store.hasChannels {
-                statements.append(.announce(key: command.key, ownerID: command.ownerID))
-            }
             newKey = command.setsKey ? command.key : nil
             isRelease = command.isRelease
+        case .keepPlace:
+            let renewal = SQLStatement.places([SQLPlace(command.key, entry: command.entry)], renewing: true)
+            self.init(command.key, statements: [renewal]) { results in
+                let state = SQLPlace.State(results[0])
+                guard let holder = state.holder, state.ahead != nil else { return .missing }
+                return .refused(owner: holder)
+            }
         case .write(let value, let milliseconds):
             let write = SQLStatement.write(key: command.key, value, milliseconds: milliseconds ?? Self.endlessTime)
             self.init(command.key, statements: [write]) { _ in .granted }
@@ -65,18 +71,21 @@ extension SQLCommandPlan {
         case .acquire(let milliseconds, .plain):
             // Most keys are free, so try a single cheap statement first. If the key is not acquired, `followUp` tries
             // again and also reads the key.
+            let place = SQLPlace(key)
             let acquire = SQLStatement.acquire(
-                key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: false)
+                key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: false, place: place)
             self.init(key, statements: [acquire]) { $0[0].isTaken ? .granted : .refused() }
             followUp = {
                 $0[0].isTaken
                     ? nil
                     : SQLCommandPlan(
-                        acquiring: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: .plain, label: label)
+                        acquiringAt: place, ownerID: ownerID, milliseconds: milliseconds, acquisition: .plain,
+                        label: label)
             }
         case .acquire(let milliseconds, let acquisition):
             self.init(
-                acquiring: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: acquisition, label: label)
+                acquiringAt: SQLPlace(key, entry: command.entry), ownerID: ownerID, milliseconds: milliseconds,
+                acquisition: acquisition, label: label)
         case .raise(let token):
             self.init(key, statements: [.raise(key: key, ownerID: ownerID, token: token), state]) { results in
                 guard let state = KeyState(results[1]) else { return .missing }
@@ -88,16 +97,24 @@ extension SQLCommandPlan {
             self.init(extending: command, by: milliseconds, after: pass ?? [])
         case .repair(let milliseconds):
             let acquire = SQLStatement.acquire(
-                key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
+                key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true, place: nil)
             self.init(extending: command, by: milliseconds, after: [acquire])
         case .release(.nothing):
             // A foreign release (`redlock break` or a `LeaseTicket`) can race with the holder's renewal. Until the
             // renewal commits, the key may look expired, and `free` skips expired keys. So also run `clear`, which
             // removes the owner ID even from an expired key.
             let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
-            self.init(key, statements: [.free(key: key, ownerID: ownerID)] + last) {
-                $0[0].changed > 0 ? .released : .missing
+            let place = SQLPlace(key, entry: command.entry)
+            let first: [SQLStatement] =
+                if place.entry.staysInQueue {
+                    [.join(place, ownerID: ownerID, label: label, ifHolding: true)]
+                } else {
+                    place.entry.leavesQueue ? [.leave(place, ownerID: ownerID)] : []
+                }
+            self.init(key, statements: first + [.free(place, ownerID: ownerID)] + last) {
+                $0[first.count].changed > 0 ? .released : .missing
             }
+            self.place = first.isEmpty ? nil : place
         case .release(.ticket):
             let ticket = command.ticket!
             self.init(key, statements: [.pass(key: key, ownerID: ownerID, to: ticket, label: label), state]) {
@@ -111,29 +128,42 @@ extension SQLCommandPlan {
     }
 
     private init(
-        acquiring key: [UInt8], ownerID: OwnerID, milliseconds: Int64, acquisition: Verb.Acquisition, label: String
+        acquiringAt place: SQLPlace, ownerID: OwnerID, milliseconds: Int64, acquisition: Verb.Acquisition, label: String
     ) {
+        let key = place.key
         var statements: [SQLStatement] = [
-            .acquire(key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
+            .acquire(
+                key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true, place: place)
         ]
         if let token = acquisition.proposedToken { statements.append(.raise(key: key, ownerID: ownerID, token: token)) }
+        if place.entry.staysInQueue {
+            statements.append(.join(place, ownerID: ownerID, label: label, ifHolding: false))
+        }
+        if place.entry.order != .last { statements.append(.leave(place, ownerID: ownerID)) }
         let last = statements.count
-        statements.append(.state(key: key))
+        statements += [.state(key: key), .ahead(place)]
         self.init(key, statements: statements) { results in
             let state = KeyState(results[last])
             guard results[0].isTaken else {
-                guard acquisition != .plain else { return .refused() }
-                guard let state else { return .refused(milliseconds: Self.undecidedTime, owner: .anonymous) }
-                return .refused(milliseconds: state.milliseconds, owner: state.owner)
+                return acquisition == .plain ? .refused() : Self.refusal(by: state, waiters: results[last + 1])
             }
             return acquisition.proposedToken == nil || results[1].changed > 0
                 ? .granted : .tooLow(state?.counter ?? Limits.highestFencingToken)
         }
         followUp = { results in
-            guard !results[0].isTaken, KeyState(results[last]) == nil else { return nil }
+            guard !results[0].isTaken, KeyState(results[last]) == nil, results[last + 1][0] == 0 else { return nil }
             return SQLCommandPlan(
-                acquiring: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: acquisition, label: label)
+                acquiringAt: place, ownerID: ownerID, milliseconds: milliseconds, acquisition: acquisition, label: label
+            )
         }
+        self.place = place.entry.order == .last ? nil : place
+    }
+
+    /// - Parameter waiters: The result of ``SQLStatement/ahead(_:)``.
+    private static func refusal(by holder: KeyState?, waiters: SQLResult) -> Answer {
+        let ahead = Int(min(max(waiters[0] ?? 0, 0), Int64(Limits.waiters)))
+        if let holder { return .refused(milliseconds: holder.milliseconds, owner: holder.owner, ahead: ahead) }
+        return .refused(ahead > 0 ? .waiter : .holder, milliseconds: waiters[1] ?? undecidedTime, ahead: ahead)
     }
 
     /// Creates a plan that extends a key.
@@ -163,9 +193,15 @@ extension SQLCommandPlan {
     }
 
     private init(reading key: [UInt8]) {
-        self.init(key, statements: [.holder(key: key), .counter(key: key)]) { results in
+        self.init(key, statements: [.holder(key: key), .counter(key: key), .waiters(SQLPlace(key))]) { results in
             var report = Self.report(results[0])
             report.fencingCounter = results[1][0]
+            let columns = results[2].row.map { StoredValue.cut(($0 ?? "").utf8) }
+            report.waiters = stride(from: 0, to: columns.count - 1, by: 2).compactMap { start in
+                WaitQueue.Order(columns[start]).map {
+                    WaitQueue.Waiter(order: $0, want: .whole, label: columns[start + 1])
+                }
+            }
             return .key(report)
         }
     }
@@ -180,8 +216,18 @@ extension SQLCommandPlan {
         self.init(key: key, statements: statements, answer: answer)
     }
 
+    /// Creates a plan that reads a waiter's place. Answers: `granted` if it is the waiter's turn, `missing` if the waiter
+    /// has no entry, and otherwise `refused`, with the number of waiters ahead.
+    init(polling place: SQLPlace) {
+        self.init(place.key, statements: [.places([place], renewing: false)]) { results in
+            let state = SQLPlace.State(results[0])
+            guard let ahead = state.ahead else { return .missing }
+            return state.holder == nil && ahead == 0 ? .granted : .refused(ahead: min(ahead, Limits.waiters))
+        }
+    }
+
     /// Returns a plan that reads only the holder and the remaining time of a key.
-    static func holder(of key: [UInt8]) -> SQLCommandPlan {
+    private static func holder(of key: [UInt8]) -> SQLCommandPlan {
         SQLCommandPlan(key, statements: [.holder(key: key)]) { .key(report($0[0])) }
     }
 

@@ -35,6 +35,8 @@ final class SQLNodeConnection {
     private var cleaning = Cleaning(pageKeys: SQLStatement.pageRows)
     /// While commits are held back, the time at which to ask the server again; otherwise nil.
     private var nextCommitCheck: Int64?
+    /// Receives the reply to each command that joins or leaves a wait queue.
+    var observePlace: (SQLPlace, Answer) -> Void = { _, _ in }
 
     /// Creates a node connection. Call ``open()`` to connect.
     ///
@@ -120,6 +122,7 @@ final class SQLNodeConnection {
         if batch.statements.isEmpty { batch.recordSuccess([]) }
         if let answers = batch.result {
             phase = .idle
+            for (place, answer) in batch.places { observePlace(place, answer) }
             return handler(.answers(answers))
         }
         phase = .busy(batch)

@@ -1,34 +1,23 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Emulates subscriptions where the server cannot provide them: polls the keys that this client waits for, and reports
-/// each release as if the server had published it.
+/// Emulates subscriptions where the server cannot provide them: polls this client's places in the wait queues, and
+/// reports a request's turn as if the server had published it.
 final class SQLPoller {
-    /// The limits of the polling interval, in nanoseconds. Within them, the interval is a tenth of the time since the
-    /// last subscription or release. So polling lengthens a wait by little, and a standby polls once a second.
-    static let intervals: ClosedRange<Int64> = 100_000_000...1_000_000_000
-    /// The maximum number of keys that one client polls on one node. Further subscriptions are refused, and their
-    /// waiters retry on a timer.
-    static let keys = 100
-
-    private struct Key {
-        let name: [UInt8]
-        let isRefused: Bool
-        /// Whether the key was held at the last poll; nil until the first poll, which also confirms the subscription.
-        var isHeld: Bool?
-        /// Whether this client has tried to acquire the key since the last poll.
-        var wasAttempted = false
-        var isWanted = true
+    private struct Waiter {
+        let place: SQLPlace
+        var pace: PollingPace
     }
 
     private let handler: (ConnectionEvent) -> Void
-    /// The polled keys, in subscription order, because subscriptions must be confirmed in that order.
-    private var keys: [Key] = []
-    /// The indices of the keys whose reads are in flight.
-    private var unanswered = 0..<0
-    private var nextRead: Int64 = 0
-    /// The time of the first poll after the last subscription or release; nil until that poll.
-    private var quietSince: Int64?
+    /// The waiting request for each subscribed key, if any. A process has at most one at the nodes.
+    private var waiters: [[UInt8]: Waiter] = [:]
+    private var subscribed: Set<[UInt8]> = []
+    /// The confirmations of subscriptions, buffered until ``flush()``.
+    private var confirmations: [Push] = []
+    /// The places whose polls are in flight.
+    private var unanswered: [SQLPlace] = []
+    private var nextPoll = Int64.max
 
     /// Creates a poller with no subscriptions.
     ///
@@ -37,61 +26,75 @@ final class SQLPoller {
         self.handler = handler
     }
 
-    /// The time of the next poll; nil if there are no keys or a poll is in flight.
-    var deadline: Int64? { unanswered.isEmpty && !keys.isEmpty ? nextRead : nil }
+    /// The time of the next poll; nil if nobody waits or a poll is in flight.
+    var deadline: Int64? { unanswered.isEmpty && nextPoll < .max ? nextPoll : nil }
+    var hasWork: Bool { !confirmations.isEmpty }
 
     func subscribe(_ isWanted: Bool, to key: [UInt8]) {
         if isWanted {
-            keys.append(Key(name: key, isRefused: keys.count >= Self.keys))
-            nextRead = 0
-            quietSince = nil
-        } else if let index = keys.firstIndex(where: { $0.isWanted && $0.name == key }) {
-            keys[index].isWanted = false
+            subscribed.insert(key)
+            confirmations.append(.subscribed)
+        } else {
+            subscribed.remove(key)
+            waiters[key] = nil
         }
     }
 
-    /// Marks a key as held when this client tries to acquire it. Another client may win the key and release it before
-    /// the next poll. Without the mark, that poll would see no change and report no release.
-    func assumeHeld(_ key: [UInt8]) {
-        for index in keys.indices where keys[index].name == key { keys[index].wasAttempted = true }
+    func flush() {
+        if hasWork { handler(.pushes(exchange(&confirmations, with: []))) }
     }
 
-    /// Starts a poll if one is due, and returns one read command for each key.
+    /// Follows a request from the attempt that puts it into a queue, until it is granted or leaves.
+    func record(_ answer: Answer, for place: SQLPlace, at now: Int64) {
+        switch answer {
+        case .refused(_, _, _, let ahead) where place.entry.staysInQueue: follow(place, ahead: ahead, at: now)
+        // A request that has released a partial grant has joined the queue again.
+        case .released where place.entry.staysInQueue: follow(place, ahead: 0, at: now)
+        case .missing where place.entry.staysInQueue: break
+        default: if isKnown(place) { waiters[place.key] = nil }
+        }
+    }
+
+    private func isKnown(_ place: SQLPlace) -> Bool { waiters[place.key]?.place.entry.order == place.entry.order }
+
+    private func follow(_ place: SQLPlace, ahead: Int, at now: Int64) {
+        guard subscribed.contains(place.key) else { return }
+        if isKnown(place) {
+            waiters[place.key]?.pace.record(ahead: ahead, at: now)
+        } else {
+            waiters[place.key] = Waiter(place: place, pace: PollingPace(ahead: ahead, at: now))
+        }
+        nextPoll = min(nextPoll, waiters[place.key]?.pace.due ?? .max)
+    }
+
+    /// Starts the polls that are due, and returns their commands.
     func questions(at now: Int64) -> [SQLCommandPlan] {
         guard let deadline, deadline <= now else { return [] }
-        keys.removeAll { !$0.isWanted && $0.isHeld != nil }
-        unanswered = keys.indices
-        let start = quietSince ?? now
-        quietSince = start
-        nextRead = now + min(max((now - start) / 10, Self.intervals.lowerBound), Self.intervals.upperBound)
-        return keys.map { .holder(of: $0.name) }
+        nextPoll = .max
+        for waiter in waiters.values {
+            if waiter.pace.earliest <= now {
+                unanswered.append(waiter.place)
+            } else {
+                nextPoll = min(nextPoll, waiter.pace.due)
+            }
+        }
+        return unanswered.map(SQLCommandPlan.init(polling:))
     }
 
-    func handle(_ event: ConnectionEvent) {
+    func handle(_ event: ConnectionEvent, at now: Int64) {
         guard case .answers(let answers) = event else { return handler(event) }
-        let pushes = zip(unanswered, answers).flatMap { record($1, forKeyAt: $0) }
-        unanswered = unanswered.dropFirst(answers.count)
+        let pushes = zip(unanswered, answers).compactMap { record(poll: $1, of: $0, at: now) }
+        unanswered.removeFirst(answers.count)
         if !pushes.isEmpty { handler(.pushes(pushes)) }
     }
 
-    /// Records whether a key is held, and returns the resulting subscription events. The first poll confirms or refuses
-    /// the subscription, and later polls report releases.
-    private func record(_ answer: Answer, forKeyAt index: Int) -> [Push] {
-        let wasHeld = keys[index].isHeld
-        let wasAttempted = exchange(&keys[index].wasAttempted, with: false)
-        if case .key(let report) = answer {
-            keys[index].isHeld = report.remaining > .zero
-        } else {
-            keys[index].isHeld = wasHeld != false || wasAttempted
-        }
-        if wasHeld == nil, keys[index].isRefused {
-            keys[index].isWanted = false
-            return [.refused("more than \(Self.keys) subscriptions")]
-        }
-        if wasHeld == nil { return [.subscribed] }
-        guard wasHeld == true || wasAttempted, keys[index].isHeld == false, keys[index].isWanted else { return [] }
-        // An attempt alone does not speed polling up: under a commit that hangs, a key looks free, yet is refused.
-        if wasHeld == true { quietSince = nil }
-        return [.message(.free, key: keys[index].name)]
+    /// Plans the next poll, and returns the notification if it is the request's turn. A request that has lost its entry
+    /// is notified too, so that it joins again.
+    private func record(poll answer: Answer, of place: SQLPlace, at now: Int64) -> Push? {
+        guard isKnown(place), let waiter = waiters[place.key] else { return nil }
+        let ahead: Int = if case .refused(_, _, _, let ahead) = answer { ahead } else { waiter.pace.ahead }
+        follow(place, ahead: answer == .granted ? 0 : ahead, at: now)
+        if answer == .missing { waiters[place.key] = nil }
+        return answer == .granted || answer == .missing ? .message(.turn(place.entry.order), key: place.key) : nil
     }
 }

@@ -3,11 +3,14 @@ internal import RedlockCore
 /// An operation on the lock table, independent of the SQL dialect. Each row represents one resource: its key, the
 /// holder's owner ID, the expiry by the server's clock, and the fencing counter.
 enum SQLStatement: Hashable, Sendable {
-    /// Stores the owner ID and the holder's label if the key is free. See ``SQLResult/isTaken``.
+    /// Stores the owner ID and the holder's label if the key is free, and no waiter is ahead. See ``SQLResult/isTaken``.
     ///
-    /// - Parameter isContended: If true, a refused acquire must not lock the row. Such a row lock would make competing
-    ///   clients wait for each other's commits.
-    case acquire(key: [UInt8], ownerID: OwnerID, milliseconds: Int64, label: String, isContended: Bool)
+    /// - Parameters:
+    ///   - isContended: If true, a refused acquire must not lock the row. Such a row lock would make competing clients
+    ///     wait for each other's commits.
+    ///   - place: The request's place in the queue; nil for a repair, which precedes all waiters.
+    case acquire(
+        key: [UInt8], ownerID: OwnerID, milliseconds: Int64, label: String, isContended: Bool, place: SQLPlace?)
     /// Extends the key's expiry to `milliseconds` from now if the key has this owner ID. Never shortens the expiry.
     case extend(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
     /// Sets the key's expiry to `milliseconds` from now if the key has this owner ID. Reports a changed row on success.
@@ -21,10 +24,22 @@ enum SQLStatement: Hashable, Sendable {
     case state(key: [UInt8])
     /// Removes this owner ID from the key's row, even if the key has expired. Afterwards no renewal can succeed.
     case clear(key: [UInt8], ownerID: OwnerID)
-    /// Frees the key if it has this owner ID, and notifies the key's subscribers. Returns or changes a row on success.
-    case free(key: [UInt8], ownerID: OwnerID)
-    /// Tells the key's subscribers that it is taken, if it has this owner ID.
-    case announce(key: [UInt8], ownerID: OwnerID)
+    /// Frees the key if it has this owner ID, and notifies the first waiter, unless that is this request. Returns or
+    /// changes a row on success.
+    case free(SQLPlace, ownerID: OwnerID)
+    /// Adds or renews the request's queue entry, if `ifHolding` says correctly whether the key has this owner ID.
+    case join(SQLPlace, ownerID: OwnerID, label: String, ifHolding: Bool)
+    /// Deletes the request's queue entry; if the request stays in the queue, only if the key has this owner ID. A first
+    /// waiter that leaves without the lock notifies the next.
+    case leave(SQLPlace, ownerID: OwnerID)
+    /// Reads the number of waiters ahead, and the milliseconds until the last of their entries expires.
+    case ahead(SQLPlace)
+    /// Reads the order and the label of the first waiters.
+    case waiters(SQLPlace)
+    /// Reads the state of places with distinct keys. With `renewing`, also renews their entries, which must have the
+    /// same lifetime. Returns (hexadecimal key, owner ID, any value) for each held key, and (hexadecimal queue, number
+    /// of waiters up to the place, order of the last of them) for each queue that has any.
+    case places([SQLPlace], renewing: Bool)
     /// Runs several acquires and releases of distinct keys, in order. Returns (hexadecimal key, owner ID, any value) for each
     /// changed key. The result may also list unchanged keys, with their holders' owner IDs.
     case together([SQLChange])

@@ -64,6 +64,9 @@ package final class SQLTransport: Transport {
 
     package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (ConnectionEvent) -> Void) {
         let connection = makeConnection(to: node, order: \.commandOrder, handler)
+        connection.observePlace = { [unowned self] in
+            nodes[node].poller?.record($1, for: $0, at: loop.time.nanoseconds)
+        }
         nodes[node].connections.add(connection, as: id)
         connection.open()
     }
@@ -78,7 +81,9 @@ package final class SQLTransport: Transport {
     package func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) {
         let canListen = nodes[node].connections.current?.canListen ?? nodes[node].server.store.capabilities.hasChannels
         let poller = canListen ? nil : SQLPoller(handler: handler)
-        let listener = makeConnection(to: node, order: \.listenerOrder, poller?.handle ?? { handler($0.ofListener) })
+        let listener = makeConnection(to: node, order: \.listenerOrder) { [time = loop.time] event in
+            if let poller { poller.handle(event, at: time.nanoseconds) } else { handler(event.ofListener) }
+        }
         nodes[node].listener = listener
         nodes[node].poller = poller
         nodes[node].subscriptions = 0
@@ -103,7 +108,6 @@ package final class SQLTransport: Transport {
 
     package func send(_ command: Command, to nodes: NodeSet) {
         for node in nodes {
-            if command.setsKey { self.nodes[node].poller?.assumeHeld(command.key) }
             let server = self.nodes[node].server
             self.nodes[node].connections.current?.take(
                 SQLCommandPlan(command, of: server.store.capabilities, label: label))
@@ -125,7 +129,9 @@ package final class SQLTransport: Transport {
         // flushed.
         repeat {
             flushEach()
-        } while nodes.contains(where: { $0.connections.current?.hasWork == true || $0.listener?.hasWork == true })
+        } while nodes.contains(where: {
+            $0.connections.current?.hasWork == true || $0.listener?.hasWork == true || $0.poller?.hasWork == true
+        })
     }
 
     private func flushEach() {
@@ -135,6 +141,7 @@ package final class SQLTransport: Transport {
                 nodes[node].listener?.take(plan)
             }
             nodes[node].listener?.flush()
+            nodes[node].poller?.flush()
         }
     }
 

@@ -87,12 +87,7 @@ struct Clients {
     func engine(of client: Int, at time: Int64) -> Engine {
         let nodes = view(of: client, at: time)
         let lists = options.lists(of: client, at: time, mistake: mutant?.rollout)
-        let stores = nodes.map { node in
-            var store = options.store(ofNode: node).capabilities
-            // Clients of other libraries know no wait queues.
-            if client < options.foreignClients { store.hasAllModes = false }
-            return store
-        }
+        let stores = nodes.map { options.store(ofNode: $0).capabilities }
         let policy = Policy(
             options.librarySettings(of: client), stores: stores,
             lists: lists.map { NodeSet($0.map { nodes.firstIndex(of: $0)! }) })

@@ -19,8 +19,9 @@ extension Cluster {
         } else {
             // The release of another library neither knows the queue nor tells anybody.
             let isForeign = network.connections[index].client < options.foreignClients
-            nodes[node].stored.hasQueues = store == .redis && !isForeign
-            var received = store.capabilities.received(command)
+            nodes[node].stored.queueing = isForeign ? .ignoring : store.capabilities.queueing
+            var received = command
+            if isForeign { received.entry = nil }
             received = misplaceInQueue(received, on: node)
             received = addOvertime(to: received, on: node)
             let expired = nodes[node].stored.expiredCounters
@@ -75,7 +76,7 @@ extension Cluster {
         defer { nodes[node].stored.forgetMessages() }
         guard network.connections[index].client >= options.foreignClients else { return }
         for (resource, message) in nodes[node].stored.published {
-            guard let delay = noticeDelay(message, on: node) else { continue }
+            let delay = noticeDelay(on: node)
             for subscriber in subscribers(to: resource, on: node, network: &network)
             where !network.connections[subscriber].isClosedByClient {
                 timeline.mark(.releaseReceived)
@@ -207,7 +208,7 @@ extension Command {
         case .release(.nothing): "release"
         case .release(.ticket): "hand back to the ticket"
         case .release(.lock(let milliseconds)): "release, and keep for \(milliseconds)"
-        case nil: "read or write a record"
+        case nil: operation == .keepPlace ? "keep the place in the queue" : "read or write a record"
         }
     }
 }

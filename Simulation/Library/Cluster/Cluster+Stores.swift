@@ -45,12 +45,9 @@ extension Cluster {
         return command
     }
 
-    /// How long a message to waiting clients takes longer than on Redis; nil if the store does not send it.
-    mutating func noticeDelay(_ message: Channel.Message, on node: Int) -> Int64? {
-        switch nodes[node].store {
-        case .redis, .postgresql, .etcd: return 0
-        case .mariadb: return message == .free ? nodes[node].memoryRandom.below(SimulationOptions.pollingTime) : nil
-        }
+    /// How long a message to waiting clients takes longer than on Redis.
+    mutating func noticeDelay(on node: Int) -> Int64 {
+        nodes[node].store == .mariadb ? nodes[node].memoryRandom.below(SimulationOptions.pollingTime) : 0
     }
 }
 

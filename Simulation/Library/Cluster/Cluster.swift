@@ -44,7 +44,7 @@ struct Cluster: Sendable {
             node.persistence = node.store == .redis ? options.persistence : .aofAlways
             node.isDurable = schedule.isDurable(node: index)
             node.stored.hasScripts = node.store == .redis
-            node.stored.hasQueues = node.store == .redis
+            node.stored.queueing = node.store.capabilities.queueing
             node.syncPhase = schedule.syncPhase(ofNode: index)
             node.memoryRandom = Randomness(seed: schedule.seed, purpose: .node, index: index)
             node.evictionPolicy = schedule.faults.filter { $0.kind == .evict && $0.nodes.contains(index) }

@@ -88,7 +88,7 @@ extension ServerReport {
         store = answers.store
         version = Version(product: answers.store.name)
         roundTrip = RoundTrip(answers.clock)
-        clock = ClockOffset(answers.clock)
+        clock = answers.store.capabilities.hasWallClock ? ClockOffset(answers.clock) : nil
         guard case .server(let serverInfo) = answers.handshake else { return }
         check(serverInfo, at: answers.answeredAt, policy: policy)
         runID = serverInfo.name?.excerpt()

@@ -1,8 +1,9 @@
 // Deleting the keys, after a failed attempt and at the end of a lease.
 //
 // The rule: *send the release to every node that was asked. A node deletes the key only if it has our owner ID.* Even
-// nodes that refused or never answered get the release, because a reply may be lost although the key was set. A release
-// follows its SET on the same connection, so it cannot overtake the SET. An unreleased key expires with its TTL.
+// nodes that never answered get the release, because a reply may be lost although the key was set. Only a waiter skips
+// the nodes that have refused it. A release follows its SET on the same connection, so it cannot overtake the SET. An
+// unreleased key expires with its TTL.
 
 /// The votes on the release of a lease. The votes also show whether the holder still had the lock at the time of the
 /// release.

@@ -9,8 +9,6 @@ package final class Policy: Sendable {
     let stores: [Capabilities]
     let nodeCount: Int
     package let quorum: Quorum
-    /// Whether every possible quorum includes a node with a ``WaitQueue``.
-    let hasQueues: Bool
     /// The nodes whose votes count only after a recent ``PrimaryCheck``.
     let needingPrimaryCheck: NodeSet
 
@@ -77,9 +75,6 @@ package final class Policy: Sendable {
         nodeCount = stores.count
         quorum = Quorum(nodes: nodeCount, lists: lists)
         let all = NodeSet(first: nodeCount)
-        // A client could bypass the wait queues if the nodes without queues make a quorum by themselves. In that case,
-        // fair ordering is turned off.
-        hasQueues = !quorum.isMetInOneList(by: all.filter { !stores[$0].hasAllModes })
         needingPrimaryCheck = all.filter { settings.quarantines && stores[$0].canBeDeposed }
 
         let roundTrips = stores.map(\.roundTrips).reduce(1, max)

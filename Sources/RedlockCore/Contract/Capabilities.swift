@@ -2,8 +2,7 @@
 package struct Capabilities: Hashable, Sendable {
     /// The name of the store, for messages.
     package let store: String
-    /// Whether the store supports every ``Mode``, and wait queues. Otherwise it supports only exclusive locks on a
-    /// single resource.
+    /// Whether the store supports every ``Mode``. Otherwise it supports only exclusive locks on a single resource.
     package var hasAllModes = false
     package var shortestTTL = Nanoseconds.zero
     /// Whether the store can publish notifications to waiting clients, and count the subscribers.
@@ -56,10 +55,9 @@ package struct Capabilities: Hashable, Sendable {
     package func refusal(of command: Command) -> Answer? {
         let reason: String?
         switch command.operation {
-        case .ask(.clock) where !hasWallClock: reason = "\(store) locks do not depend on a wall clock"
         case .verb(.acquire(let milliseconds, _)):
             reason = problem(with: command.mode, ttl: .milliseconds(milliseconds))
-        case .verb, .write, .ask, .replaceMarker: reason = problem(with: command.mode)
+        case .verb, .keepPlace, .write, .ask, .replaceMarker: reason = problem(with: command.mode)
         }
         return reason.map { .failed(.other, $0) }
     }

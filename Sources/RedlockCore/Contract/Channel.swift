@@ -17,17 +17,13 @@ package enum Channel {
         /// The first waiter in this node's ``WaitQueue`` can acquire the lock now. The associated value is that
         /// waiter's sort key. Only that waiter's process needs this message.
         case turn(WaitQueue.Order)
-        /// All waiters should retry: a node without a wait queue has deleted the key.
+        /// PostgreSQL has deleted the key and seen no waiter. A waiter whose entry was not committed yet should retry.
         case free
-        /// A waiter that had delayed its attempt has set the key, so the others need not try: see ``ReleaseRace``.
-        case taken
 
         /// Parses a ``payload``; returns nil for any other bytes.
         package init?(_ payload: [UInt8]) {
             if payload == Message.free.payload {
                 self = .free
-            } else if payload == Message.taken.payload {
-                self = .taken
             } else if let order = WaitQueue.Order(String(decoding: payload, as: UTF8.self)) {
                 self = .turn(order)
             } else {
@@ -39,7 +35,6 @@ package enum Channel {
             switch self {
             case .turn(let order): [UInt8](order.description.utf8)
             case .free: [UInt8]("free".utf8)
-            case .taken: [UInt8]("taken".utf8)
             }
         }
     }

@@ -3,6 +3,9 @@
 package struct Command: Hashable, Sendable {
     package enum Operation: Hashable, Sendable {
         case verb(Verb)
+        /// Renew the ``Command/entry`` of an exclusive lock, if it is in the wait queue; see ``Standby``. The answer is
+        /// `refused`, with the holder's owner ID, if the entry is there and the lock is held. Otherwise it is `missing`.
+        case keepPlace
         /// Store the value under the key, unless the stored version is equal or higher. The answer is `granted` in both
         /// cases. If `milliseconds` is nil, the key does not expire.
         indirect case write(VersionedValue, milliseconds: Int64?)
@@ -27,13 +30,11 @@ package struct Command: Hashable, Sendable {
     package var scriptMode: ScriptMode
     package var mode: Mode
     /// The request's wait queue entry, for an acquire or a release. If nil, the request ranks behind all waiters, and
-    /// does not join the queue. A store without wait queues ignores the entry.
+    /// does not join the queue.
     package var entry: WaitQueue.Entry?
     /// Whether this command releases a key that another process may have set, as when an operator breaks a lock. In
     /// that case we do not know the holder's label, and the other process may still be renewing the key.
     package var isForeign = false
-    /// Whether a node that grants this acquire sends ``Channel/Message/taken`` to the waiters.
-    package var announcesGrant = false
     /// Set if the command renews a lock with a ``MinimumHold``: the milliseconds of the verb's time that the lease
     /// needs. The remaining time only keeps the hold. A store that restarts TTLs, as etcd does, needs the difference.
     package var leaseTime: Int32?

@@ -4,7 +4,7 @@
 /// rule: *each request has a sort key (``Order``). A node grants only to the first waiter (the head), and notifies that
 /// waiter when the resource is free.*
 ///
-/// A waiter renews its entry with each attempt. If the waiter stops retrying, the entry expires. A queue can only cause
+/// A waiter renews its entry with each attempt, or as a ``Standby``. If it stops doing so, the entry expires. A queue can only cause
 /// refusals, so losing a queue affects fairness, but never safety.
 ///
 /// A request for several resources joins the queue of just one unavailable resource. So the request does not block the
@@ -58,8 +58,10 @@ package enum WaitQueue {
             self.milliseconds = milliseconds
         }
 
+        /// Whether sending this entry makes the node keep the request in the wait queue.
+        package var staysInQueue: Bool { milliseconds > 0 }
         /// Whether sending this entry makes the node remove the request from the wait queue, if the request is there.
-        var leavesQueue: Bool { order != .last && milliseconds == 0 }
+        package var leavesQueue: Bool { order != .last && milliseconds == 0 }
     }
 
     /// A request in a queue, as a node reports it.

@@ -67,6 +67,8 @@ enum Purpose: Hashable, Sendable {
     case release(SessionID)
     /// A read that finds out who holds the lock during a quarantine (see ``HolderLookup``).
     case lookup(SessionID)
+    /// The renewal of a ``Standby``'s queue entry.
+    case standby(SessionID)
     case adminRequest(AdminRequestID)
     /// No session or admin request waits for the answer.
     case none
@@ -76,7 +78,7 @@ enum Purpose: Hashable, Sendable {
     var session: SessionID? {
         switch self {
         case .attempt(let session, _), .raise(let session, _, _), .extend(let session, _), .repair(let session, _),
-            .release(let session), .lookup(let session):
+            .release(let session), .lookup(let session), .standby(let session):
             session
         case .adminRequest, .none: nil
         }

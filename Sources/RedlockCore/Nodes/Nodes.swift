@@ -31,6 +31,7 @@ struct Nodes: Sendable {
     /// When to close the subscription connections because they are unused.
     private var listenersCloseAt = Instant.distantFuture
     private var broadcasts: UInt64 = 0
+    private var lastTieBreaker: UInt64?
     /// The number of commands broadcast so far. A command for three nodes counts three times.
     private(set) var commands = 0
 
@@ -240,6 +241,16 @@ extension Nodes {
             all.contains(where: { instant - nodes[$0].trust.clock.answeredAt < ClockWatch.interval * 2 })
         else { return nil }
         return Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
+    }
+
+    /// Returns the number that orders a request among those of the same microsecond in the nodes' wait queues.
+    ///
+    /// Requests with the same order would remove each other's entry. The numbers are consecutive, because a burst of
+    /// requests for several resources reaches one queue from one process. They begin at random, to tell clients apart.
+    mutating func tieBreaker(at context: inout Context) -> UInt64 {
+        let next = (lastTieBreaker ?? context.random()) &+ 1
+        lastTieBreaker = next
+        return next
     }
 
     mutating func reportVanishedKey(on node: Int, early: Nanoseconds, into batch: inout Batch) {

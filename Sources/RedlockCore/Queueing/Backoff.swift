@@ -2,7 +2,7 @@
 //
 // The rule: *if the lock is held, the request waits for a release notification, or until the keys expire. After split
 // votes or an outage, the request waits for a random time.* A lost notification is harmless, because the request
-// retries after `fallbackDelay` anyway.
+// checks the lock after `fallbackDelay` anyway, with an attempt or as a ``Standby``.
 //
 // The request polls at `retryDelay` if another library holds the lock, or if this process cannot subscribe.
 

@@ -59,10 +59,15 @@ struct Blockers: Sendable {
         (owners.map(\.nodes) + [queued]).contains { quorum.isMetInOneList(by: $0.union(others)) }
     }
 
+    /// Returns the client that has its key on a quorum, if any.
+    func holder(_ quorum: Quorum) -> (ownerID: OwnerID, nodes: NodeSet)? {
+        owners.first { quorum.isMetInOneList(by: $0.nodes) }
+    }
+
     /// Returns the nodes that have a key of someone other than the lock's holder. Such a key is usually left over from
     /// a failed attempt. The set is empty if no client has a quorum.
     func strayKeys(_ quorum: Quorum) -> NodeSet {
-        guard let holder = owners.first(where: { quorum.isMetInOneList(by: $0.nodes) }) else { return NodeSet() }
+        guard let holder = holder(quorum) else { return NodeSet() }
         return owners.reduce(NodeSet()) { $0.union($1.nodes) }.subtracting(holder.nodes)
     }
 
@@ -75,6 +80,6 @@ struct Blockers: Sendable {
         refusal.waitersAhead = waitersAhead
         refusal.isForeign = owners.contains { $0.ownerID == .foreign && quorum.isMetInOneList(by: $0.nodes) }
         refusal.takenName = heldName
-        refusal.isReserved = isKeptForWaiter && !owners.contains { quorum.isMetInOneList(by: $0.nodes) }
+        refusal.isReserved = isKeptForWaiter && holder(quorum) == nil
     }
 }

@@ -18,9 +18,6 @@ struct LocalQueue: Sendable {
     /// The most recent refusal by the nodes. Cleared when the head acquires the lock, or when competing clients split
     /// the votes.
     var latestRefusal: SharedRefusal?
-    /// The start of this process's current streak of grants; `distantFuture` if there is none. On stores without wait
-    /// queues, the process backs off after a long streak to give other processes a turn.
-    var busySince = Instant.distantFuture
     /// The nodes on which this process is subscribed to the resource's channels; nil if the process is not listening
     /// for this resource.
     var subscribed: NodeSet?

@@ -1,16 +1,10 @@
 /// The part of the engine that decides which request of this process may make attempts for a resource: see
 /// ``LocalQueue``.
 ///
-/// The inputs are sessions that join, leave, are granted or are refused. The output is a ``Turn`` for a session. This
+/// The inputs are sessions that join, leave, are granted or are refused. The output is the session whose turn it is. This
 /// type maintains the queue order and the subscriptions, and never modifies a session. Its state is private to this
 /// file.
 struct LocalQueues: Sendable {
-    /// The next step for a queued session: try to acquire the lock now, or after a delay.
-    enum Turn {
-        case tryNow
-        case backOff(until: Instant)
-    }
-
     enum Member: Sendable {
         /// The session is not in any local queue.
         case none
@@ -28,7 +22,7 @@ struct LocalQueues: Sendable {
     /// The session index for each resource that has one session and no ``LocalQueue``. To save memory, the dictionary
     /// key is a 32-bit hash of the resource key. Never iterate over this dictionary: its order differs between runs.
     private var uncontended: [Int32: Int32] = [:]
-    private var turns = Deque<(index: Int, Turn)>()
+    private var turns = Deque<Int>()
     /// The indices of the local queues whose head has left.
     private var vacated: [Int] = []
     private var lingering = Deque<(id: LocalQueueID, until: Instant)>()
@@ -39,7 +33,7 @@ struct LocalQueues: Sendable {
     var hasTurns: Bool { !turns.isEmpty }
 
     /// Returns the next session whose turn has come. After each change, call this method until it returns nil.
-    mutating func nextTurn() -> (index: Int, Turn)? { turns.popFirst() }
+    mutating func nextTurn() -> Int? { turns.popFirst() }
 
     private func member(_ index: Int) -> Member { index < members.count ? members[index] : .none }
 
@@ -63,7 +57,7 @@ struct LocalQueues: Sendable {
 extension LocalQueues {
     /// Adds a session to the local queue of its resource. Returns the number of sessions ahead, or nil if the session
     /// may make an attempt immediately.
-    mutating func join(_ index: Int, key: ResourceKey, wanting want: Want, at now: Instant) -> Int? {
+    mutating func join(_ index: Int, key: ResourceKey, wanting want: Want) -> Int? {
         while members.count <= index {
             members.append(.none)
             wants.append(.whole)
@@ -73,20 +67,18 @@ extension LocalQueues {
         precondition(vacated.isEmpty, "the previous input was not fully processed")
         // If the resource has just one other session, its local queue may not exist yet, so create the queue. After a
         // digest collision, this creates a queue for an unrelated resource, which is harmless.
-        if let other = uncontended[key.shortDigest].map(Int.init), let entry = makeQueue(for: other) {
-            queues[entry].busySince = now
-        }
+        if let other = uncontended[key.shortDigest].map(Int.init) { _ = makeQueue(for: other) }
         guard let entry = queues.index(of: key) else {
             members[index] = .alone(key)
             uncontended[key.shortDigest] = Int32(index)
-            turns.append((index, .tryNow))
+            turns.append(index)
             return nil
         }
         guard queues[entry].head != nil else {
             queues[entry].head = index
             queues[entry].lingersUntil = .distantFuture
             members[index] = .contending(entry, isQueued: false)
-            turns.append((index, .tryNow))
+            turns.append(index)
             return nil
         }
         queues[entry].enqueue(index)
@@ -122,7 +114,7 @@ extension LocalQueues {
             queues[entry].companions.haveRoom(for: wants[head])
         {
             queues[entry].companions.candidate = queues[entry].waiters.next(after: next)
-            if queues[entry].companions.add(next) { turns.append((next, .tryNow)) }
+            if queues[entry].companions.add(next) { turns.append(next) }
         }
     }
 
@@ -131,7 +123,7 @@ extension LocalQueues {
     mutating func admitLastAttempt(of index: Int) -> Bool {
         guard let entry = queueIndex(of: index), queues[entry].companions.canAllBeGranted(with: wants[index])
         else { return false }
-        if queues[entry].companions.add(index) { turns.append((index, .tryNow)) }
+        if queues[entry].companions.add(index) { turns.append(index) }
         return true
     }
 
@@ -157,7 +149,7 @@ extension LocalQueues {
             retire(entry, effects: &effects)
             return true
         }
-        if !isCompanion(next) { turns.append((next, turnOfNewHead(entry, at: &effects.context))) }
+        if !isCompanion(next) { turns.append(next) }
         queues[entry].dequeue(next)
         queues[entry].head = next
         members[next] = .contending(entry, isQueued: false)
@@ -165,25 +157,11 @@ extension LocalQueues {
         return true
     }
 
-    /// Decides whether the new head of a local queue starts its attempt immediately, or backs off first.
-    ///
-    /// On stores without wait queues, the tasks of one process could pass the lock among themselves forever, and starve
-    /// other processes. So the new head backs off once if this process has had the lock for at least
-    /// ``Policy/fallbackDelay``.
-    private mutating func turnOfNewHead(_ index: Int, at context: inout Context) -> Turn {
-        guard !context.policy.hasQueues,
-            queues[index].busySince <= context.now - context.policy.fallbackDelay
-        else { return .tryNow }
-        queues[index].busySince = .distantFuture
-        return .backOff(until: context.now + context.policy.retryDelay(random: context.random()))
-    }
-
-    mutating func recordGrant(_ index: Int, at now: Instant) {
+    mutating func recordGrant(_ index: Int) {
         guard let entry = queueIndex(of: index) else { return }
         queues[entry].companions.recordGrant(toHead: !isQueued(index))
         guard !isQueued(index) else { return }
         queues[entry].latestRefusal = nil
-        queues[entry].busySince = min(queues[entry].busySince, now)
         admitCompanions(entry)
     }
 
@@ -195,7 +173,6 @@ extension LocalQueues {
     /// in parallel with the queue's head (``Companions``), and must wait for its turn again.
     mutating func recordRefusal(_ index: Int, refusal: Refusal, askedAt: Instant) -> Bool {
         guard let entry = queueIndex(of: index) else { return false }
-        queues[entry].busySince = .distantFuture
         queues[entry].latestRefusal = SharedRefusal(refusal, of: wants[index], askedAt: askedAt)
         queues[entry].companions.recordRefusal(refusal.reason)
         queues[entry].companions.candidate = queues[entry].waiters.first

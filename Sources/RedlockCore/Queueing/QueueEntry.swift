@@ -4,7 +4,7 @@
 /// client sends the same sort key to all nodes, in every attempt. That key is the time at which the request was made,
 /// according to the nodes' clocks.*
 ///
-/// An entry expires unless an attempt renews it, so a dead waiter drops out. A ``WaitQueue`` never grants a lock, so
+/// An entry expires unless the request renews it, so a dead waiter drops out. A ``WaitQueue`` never grants a lock, so
 /// losing a queue affects fairness but never safety.
 struct QueueState: Sendable {
     /// The wait queue entry that the latest attempt sends to the nodes. Entries are sorted by arrival time, according
@@ -14,13 +14,13 @@ struct QueueState: Sendable {
     private var reportedAhead: Int?
 
     /// Whether the latest attempt joins the wait queues of the nodes that refuse it.
-    var hasEntries: Bool { entry.milliseconds > 0 }
+    var hasEntries: Bool { entry.staysInQueue }
     /// The entry to send with a release, to remove the request from a wait queue.
     var leavingEntry: WaitQueue.Entry { WaitQueue.Entry(order: entry.order) }
 
     /// Prepares the entry for an attempt that begins now.
     mutating func updateEntry(
-        for request: AcquireRequest, of session: SessionID, requestedAt: Instant, waits: Bool, effects: inout Effects
+        for request: AcquireRequest, requestedAt: Instant, waits: Bool, effects: inout Effects
     ) {
         if let arrival = effects.nodes.wallClock(at: requestedAt, into: &effects.batch) {
             // If the nodes' clocks were set back, later requests get earlier arrival times and would all overtake this
@@ -30,9 +30,7 @@ struct QueueState: Sendable {
                 entry.order = .last
             }
             if entry.order == .last {
-                // Requests for several resources reach one queue from the same process and instant. Random numbers
-                // would collide in such a burst, and a request would remove the entry of another.
-                let tieBreaker = request.mode == .several ? UInt64(session.index) : effects.context.random()
+                let tieBreaker = effects.nodes.tieBreaker(at: &effects.batch.context)
                 entry.order = WaitQueue.Order(arrival: arrival, random: tieBreaker)
             }
         }

@@ -15,7 +15,8 @@ struct RefusalDetails: Sendable {
     /// The nodes that blocked the last attempt. A notification from one of these nodes triggers an early retry.
     /// Refusals that arrive after the attempt has failed do not change this set.
     private var awaited = NodeSet()
-    var race = ReleaseRace()
+    /// Set while the request may renew its queue entry in place of an attempt.
+    var standby: Standby?
 
     /// Clears the previous attempt's details, except for the backoffs and the permits known to be held. Not called for
     /// an attempt that uses a plain SET.
@@ -23,7 +24,6 @@ struct RefusalDetails: Sendable {
         var next = RefusalDetails()
         next.areExplained = true
         next.splits = splits
-        next.race = race
         next.expiryBackoff = expiryBackoff
         next.blockers.freePermits.held = blockers.freePermits.held
         self = next
@@ -81,12 +81,11 @@ extension RefusalDetails {
 
     /// Returns the time of the next attempt, following the rule in Backoff.swift.
     mutating func planNextAttempt(
-        after attempt: Attempt, refusal: Refusal, polls: Bool, at context: inout Context
+        after attempt: Attempt, refusal: Refusal, polls: Bool, mayStandBy: Bool, at context: inout Context
     ) -> Instant {
         let now = context.now
         let random = context.random()
         let fallback = context.policy.fallbackDelay
-        race.recordRefusal(after: now - attempt.start)
         guard refusal.reason == .heldByAnother else {
             // If all failed nodes are in quarantine, wait until one of them votes, but no longer than the fallback
             // delay. Earlier retries cannot succeed, and would only add load.
@@ -104,10 +103,7 @@ extension RefusalDetails {
         }
         let blocking = attempt.tally.refused.subtracting(blockers.strayKeys(context.policy.quorum))
         awaited = blocking
-        let hasMissedRelease = exchange(&race.hasMissedRelease, with: false)
-        guard notified.intersection(blocking).isEmpty else {
-            return hasMissedRelease ? now + (race.enter(at: &context) ?? .zero) : now
-        }
+        guard notified.intersection(blocking).isEmpty else { return now }
         let delay =
             polls || refusal.isForeign
             ? context.policy.retryDelay(random: random) : Rules.fallbackDelay(fallback, random: random)
@@ -115,7 +111,10 @@ extension RefusalDetails {
         // so back off exponentially while the report repeats.
         guard blockers.firstExpiry < now + Limits.imminentExpiry else {
             expiryBackoff = .zero
-            return min(blockers.firstExpiry, now + delay)
+            if mayStandBy, !polls, let holder = blockers.holder(context.policy.quorum) {
+                standby = Standby(behind: holder.ownerID, expiry: blockers.firstExpiry)
+            }
+            return standby?.wakeUp(at: context) ?? min(blockers.firstExpiry, now + delay)
         }
         defer { expiryBackoff = min(max(expiryBackoff * 2, Limits.imminentExpiry), delay) }
         return min(max(blockers.firstExpiry, now + expiryBackoff), now + delay)
@@ -131,12 +130,16 @@ extension RefusalDetails {
     ///   backoff after split votes.
     mutating func receiveNotification(from node: Int, isTurn: Bool, for machine: borrowing LockMachine) -> Bool {
         if machine.isAcquiring { notified.insert(node) }
-        return awaited.contains(node) || isTurn && splits > 0
+        guard awaited.contains(node) || isTurn && splits > 0 else { return false }
+        standby = nil
+        return true
     }
 
-    /// Handles a node's notification that another client has set the key. Returns whether to cancel the planned
-    /// attempt. Only a node whose next release would wake the request counts.
-    mutating func concedeRace(on node: Int) -> Bool { awaited.contains(node) && race.concede() }
+    /// Handles a node's reply to the renewal of a ``Standby``, or its failure. Returns whether to start a new attempt.
+    /// As with notifications, only the nodes that blocked the last attempt count.
+    mutating func needsAttempt(after answer: Answer?, from node: Int) -> Bool {
+        awaited.contains(node) && standby?.needsAttempt(after: answer) == true
+    }
 
     /// Returns the semaphore permits that the next attempt may ask for.
     ///

@@ -13,9 +13,10 @@
 ///           │ a notification, or the timer       │ the attempt fails
 ///           └────────────── backoff ◀────────────┘
 ///
-/// A request waits in `capacity` only while the nodes are busy. A timeout there counts as a failed attempt. On stores
-/// without wait queues, a turn may begin with a `backoff`. ``Companions`` are requests that make attempts in parallel
-/// with the head of the local queue. A request for several resources may be `asleep` in place of a `backoff`.
+/// A request waits in `capacity` only while the nodes are busy. A timeout there counts as a failed attempt.
+/// ``Companions`` are requests that make attempts in parallel with the head of the local queue. A request for several
+/// resources may be `asleep` in place of a `backoff`. A ``Standby`` renews its queue entry in place of an attempt, and
+/// goes straight back to `backoff`.
 ///
 /// A failed attempt ends the request if no time or attempts are left. A request can also be refused without an attempt
 /// of its own: in `queued` and `overdue` by a ``SharedRefusal``, and in `backoff` by a ``HolderLookup``. A cancellation
@@ -68,15 +69,13 @@ extension Sessions {
         // Extend the deadline for an outage, unless this process holds the lock. In that case the request is waiting
         // for the holder, not for the nodes.
         if !isHolder(localQueues.head(of: key)) { table[index].updateOutageAllowance(effects) }
-        guard let count = localQueues.join(index, key: key, wanting: table[index].want, at: effects.now) else { return }
+        guard let count = localQueues.join(index, key: key, wanting: table[index].want) else { return }
         effects.reportStep(.queued(table[index].id, behind: count))
         guard table[index].request.deadline > effects.now else { return endWait(of: index, effects: &effects) }
         // Prepare the request's entry for the nodes' wait queues now, while it still waits locally. Its first attempt
         // can then rank ahead of requests that other processes made later.
-        if effects.policy.hasQueues {
-            table[index].queue = QueueState()
-            effects.nodes.sampleClocks(&effects.batch)
-        }
+        table[index].queue = QueueState()
+        effects.nodes.sampleClocks(&effects.batch)
     }
 
     private func isHolder(_ index: Int?) -> Bool { index.map { table[$0].machine.hasLease } ?? false }
@@ -167,18 +166,12 @@ extension Sessions {
 // MARK: - Attempts
 
 extension Sessions {
-    /// Starts the attempt or the backoff of each session whose turn has come in its local queue.
+    /// Starts the attempt of each session whose turn has come in its local queue.
     ///
     /// If an attempt fails immediately, further sessions may get their turn, and the same loop handles them. Call this
     /// method only from `applyChanges`. If called from elsewhere, it could recurse once for each queued session.
     mutating func takeTurns(effects: inout Effects) {
-        while let (index, turn) = localQueues.nextTurn() {
-            switch turn {
-            case .backOff(let end) where effects.now < table[index].request.deadline:
-                backOff(index, until: end, at: effects.now)
-            case .tryNow, .backOff: tryNow(index, effects: &effects)
-            }
-        }
+        while let index = localQueues.nextTurn() { tryNow(index, effects: &effects) }
     }
 
     /// Starts an attempt, or adds it to the backlog if the nodes are busy.
@@ -200,7 +193,6 @@ extension Sessions {
         if let adoption = table[index].adoption {
             return followUp(table[index].adopt(adoption, effects: &effects), of: index, effects: &effects)
         }
-        let token = counters.propose(for: table[index].request, at: effects.now)
         // Use a plain SET until there is contention, because SET is the cheapest command for a node.
         let isContended =
             table[index].machine.attempt.number > 0 || table[index].request.mode != .exclusive
@@ -208,7 +200,11 @@ extension Sessions {
         if isContended {
             table[index].prepareContendedAttempt(
                 waits: joinsQueues(index, effects: effects), permits: &permits, effects: &effects)
+            if !localQueues[hasOverdueWith: index], let next = table[index].keepPlace(effects: &effects) {
+                return backOff(index, until: next, at: effects.now)
+            }
         }
+        let token = counters.propose(for: table[index].request, at: effects.now)
         let unfenced: Verb.Acquisition = isContended ? .contended : .plain
         let acquisition: Verb.Acquisition = token.map { .fenced(proposedToken: $0) } ?? unfenced
         followUp(table[index].acquire(acquisition, effects: &effects), of: index, effects: &effects)
@@ -263,7 +259,7 @@ extension Sessions {
         guard refusal.reason == .heldByAnother, let position = refusal.takenName,
             let name = NameList.names(in: table[index].request.key).dropFirst(Int(position)).first
         else { return nameQueues.leave(index) }
-        nameQueues.join(index, for: ResourceKey(bytes: name))
+        nameQueues.join(index, for: ResourceKey(bytes: name), arrival: table[index].requestedAt)
     }
 
     /// Puts a request to sleep. It leaves the nodes' wait queues, which would otherwise reserve the resource for it.
@@ -288,7 +284,7 @@ extension Sessions {
         if table.heldCount >= groupSize {
             Backlog.staggerFirstRenewal(of: &table[index].machine, group: index / groupSize)
         }
-        localQueues.recordGrant(index, at: effects.now)
+        localQueues.recordGrant(index)
         if !localQueues.isQueued(index) { answerOverdue(after: index, effects: &effects) }
         // Read locks and semaphores allow several holders, so leave the local queue and let the next request try.
         if table[index].request.mode.hasSharedHolders { localQueues.leave(index) }
@@ -339,8 +335,7 @@ extension Sessions {
 
     /// Whether a request must poll at the retry delay, because it would not be notified of its turn.
     private func mustPoll(_ index: Int, effects: borrowing Effects) -> Bool {
-        effects.policy.hasQueues
-            && !(localQueues.canListen(for: index) && effects.nodes.canNotify(effects.policy))
+        !(localQueues.canListen(for: index) && effects.nodes.canNotify(effects.policy))
     }
 
     /// Starts a backoff until `end`. If the request's deadline falls within the backoff, the backoff ends at the
@@ -370,26 +365,6 @@ extension Sessions {
             return
         }
         tryNow(index, effects: &effects)
-    }
-
-    /// Handles a release on a node without a wait queue. The session's next attempt joins the ``ReleaseRace``.
-    mutating func race(_ index: Int, afterReleaseOn node: Int, effects: inout Effects) {
-        if table[index].machine.isAcquiring { table[index].refusals.race.hasMissedRelease = true }
-        guard table[index].receiveNotification(from: node, isTurn: false), case .backoff = table[index].wait,
-            let delay = table[index].refusals.race.enter(at: &effects.context)
-        else { return }
-        guard delay > .zero else { return tryNow(index, effects: &effects) }
-        table[index].wait.shorten(to: effects.now + delay)
-    }
-
-    /// Cancels an attempt that was delayed by the ``ReleaseRace``, because another client has the lock on `node`.
-    mutating func concede(_ index: Int, on node: Int, effects: inout Effects) {
-        guard table[index].machine.isUndecided else { return }
-        table[index].refusals.race.recordGrant()
-        guard case .backoff = table[index].wait, table[index].refusals.concedeRace(on: node) else { return }
-        let delay = Rules.fallbackDelay(effects.policy.fallbackDelay, random: effects.context.random())
-        backOff(index, until: effects.now + delay, at: effects.now)
-        hurryHead(of: index, at: effects.context)
     }
 
     /// Shortens the backoff of each waiter that can no longer receive notifications, so that the waiter starts to poll.

@@ -1,4 +1,4 @@
-/// A FIFO queue of session indices. A session can be removed from any position in constant time.
+/// A queue of session indices. A session can be inserted or removed at any position in constant time.
 ///
 /// The queue is a circular doubly linked list with a sentinel, so the ends need no special case.
 struct WaiterQueue: Sendable {
@@ -11,6 +11,7 @@ struct WaiterQueue: Sendable {
     var count: Int { links.count - 1 }
     var isEmpty: Bool { count == 0 }
     var first: Int? { isEmpty ? nil : oldest }
+    var last: Int? { isEmpty ? nil : newest }
 
     /// All session indices, oldest first.
     var all: some Sequence<Int> { sequence(first: oldest) { links[$0]?.newer }.prefix(count) }
@@ -23,11 +24,15 @@ struct WaiterQueue: Sendable {
 
     func contains(_ index: Int) -> Bool { links[index] != nil }
 
-    mutating func append(_ index: Int) {
-        let previous = newest
-        links[index] = (older: previous, newer: Self.sentinel)
+    mutating func append(_ index: Int) { insert(index, before: nil) }
+
+    /// Inserts a session ahead of `next`, or at the end if that is nil.
+    mutating func insert(_ index: Int, before next: Int?) {
+        let next = next ?? Self.sentinel
+        let previous = links[next]!.older
+        links[index] = (older: previous, newer: next)
         links[previous]?.newer = index
-        links[Self.sentinel]?.older = index
+        links[next]?.older = index
     }
 
     mutating func remove(_ index: Int) {

@@ -17,7 +17,6 @@ extension LockSession {
         if acquisition != .plain { refusals.beginAttempt() }
         var command = command(.acquire(milliseconds: request.ttl.millisecondsRoundedUp, acquisition))
         command.entry = queue?.entry
-        if acquisition != .plain { command.announcesGrant = refusals.race.isDelayed }
         // Under contention, send the script's source if the node may not have cached it. A resend after a NOSCRIPT
         // error could be too late for this attempt, and the request would not join that node's wait queue.
         //
@@ -170,11 +169,13 @@ extension LockSession {
 
     /// Releases every key that the last attempt has set, or may still set. The replies are ignored.
     private mutating func abortAttempt(entry: WaitQueue.Entry?, effects: inout Effects) {
-        let targets = machine.abortAttempt()
+        var targets = machine.abortAttempt()
         guard machine.attempt.number > 0 else { return }
         guard adoption == nil else { return handBack(on: targets, effects: &effects) }
         var command = command(.release())
         command.entry = entry
+        // A node that has refused a waiter has neither a key to delete nor an entry to change.
+        if entry?.staysInQueue == true { targets = targets.subtracting(machine.attempt.tally.refused) }
         // Send the script's source if the server may not have cached it. Otherwise the release could fail with NOSCRIPT
         // and need a resend. Our next attempt would then arrive first, and be blocked by our own old key.
         command.scriptMode = .loaded
@@ -199,11 +200,9 @@ extension LockSession {
     ///
     /// - Parameter waits: Whether the request stays in the wait queues if the attempt is refused.
     mutating func prepareContendedAttempt(waits: Bool, permits: inout LocalPermits, effects: inout Effects) {
-        if effects.policy.hasQueues {
-            var state = queue ?? QueueState()
-            state.updateEntry(for: request, of: id, requestedAt: requestedAt, waits: waits, effects: &effects)
-            queue = state
-        }
+        var state = queue ?? QueueState()
+        state.updateEntry(for: request, requestedAt: requestedAt, waits: waits, effects: &effects)
+        queue = state
         guard case .permit(let previous, let count) = request.mode else { return }
         let candidates = refusals.permitsToTry(of: count, after: previous, quorum: effects.policy.quorum)
         let permit = permits.choose(
@@ -217,15 +216,14 @@ extension LockSession {
     mutating func nextAttempt(after refusal: Refusal, polls: Bool, effects: inout Effects) -> Instant {
         if !polls, updateQueuePosition(after: refusal, effects: &effects) { return effects.now }
         return refusals.planNextAttempt(
-            after: machine.attempt, refusal: refusal, polls: polls, at: &effects.context)
+            after: machine.attempt, refusal: refusal, polls: polls, mayStandBy: mayStandBy(at: effects.context),
+            at: &effects.context)
     }
 
     /// Reports the request's position in the nodes' wait queues. Returns true if the request has not joined them yet,
     /// and must retry immediately to do so.
     private mutating func updateQueuePosition(after refusal: Refusal, effects: inout Effects) -> Bool {
-        guard effects.policy.hasQueues, refusal.reason == .heldByAnother, !refusal.isSplit else {
-            return false
-        }
+        guard refusal.reason == .heldByAnother, !refusal.isSplit else { return false }
         // Retry immediately to join the wait queues if the request's sort key is known, or if this was the first
         // attempt. The first attempt reads the nodes' clocks, which provide the sort key.
         guard queue?.hasEntries == true else { return machine.attempt.number == 1 || queue?.entry.order != .last }

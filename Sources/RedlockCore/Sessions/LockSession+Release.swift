@@ -14,7 +14,9 @@ extension LockSession {
         if minimumHold.keepsKey {
             leaveQueues(effects: &effects)
         } else {
-            command.entry = queue?.leavingEntry
+            // A node removes the request's entry when it grants the lock.
+            let mayHaveEntries = machine.attempt.tally.locked != effects.nodes.all
+            command.entry = queue.map { mayHaveEntries ? $0.leavingEntry : WaitQueue.Entry() }
             // A process with the ticket may be extending the key.
             command.isForeign = adoption != nil
         }

@@ -76,6 +76,7 @@ struct LockSession: Sendable {
         // key must be restored on this node.
         case .extend(_, let round): machine.isHeld && round == machine.lease.rounds
         case .lookup: machine.isUndecided
+        case .standby: machine.state == .idle
         case .repair: false
         case .release, .adminRequest, .none: true
         }

@@ -116,6 +116,10 @@ extension Sessions {
             {
                 waitForHolder(index, refusal: refusal, effects: &effects)
             }
+        case .standby:
+            if table[index].refusals.needsAttempt(after: reply?.answer, from: node) {
+                notify(index, by: node, effects: &effects)
+            }
         case .release: table[index].recordReleaseVote(vote, from: node, effects: &effects)
         case .adminRequest, .none: break
         }
@@ -163,8 +167,7 @@ extension Sessions {
                 case .turn(let order):
                     guard order == table[head].queue?.entry.order else { continue }
                     notify(head, by: node, isTurn: true, effects: &effects)
-                case .free: race(head, afterReleaseOn: node, effects: &effects)
-                case .taken: concede(head, on: node, effects: &effects)
+                case .free: notify(head, by: node, effects: &effects)
                 }
             }
         }

@@ -1,6 +1,34 @@
 internal import RedlockCore
 
 extension Script {
+    /// Renews the queue entries of one or more requests for exclusive locks. It adds no entry, and never fails: a
+    /// request that it cannot serve makes an attempt, which reports the error.
+    ///
+    /// - KEYS: all lock keys, followed by the keys of their wait queues.
+    /// - ARGV: the end of each entry, from `CHANNEL` on; for each request, its order and the lifetime in ms.
+    /// - Returns, for each request, the start of the lock's value, or 0 if the lock is not held or the entry is missing.
+    package static let keepPlaces = Script(
+        """
+        local count = #KEYS / 2
+        local time = redis.pcall('TIME')
+        local values = redis.pcall('MGET', unpack(KEYS, 1, count))
+        local results = {}
+        for index = 1, count do
+            local queue, order, lifetime = KEYS[count + index], ARGV[2 * index], ARGV[2 * index + 1]
+            local value = values.err and redis.pcall('GET', KEYS[index]) or values[index]
+            results[index] = 0
+            if time[1] and redis.pcall('ZREMRANGEBYLEX', queue, '[' .. order, '(' .. order .. 'z') == 1 then
+                local expiry = time[1] * 1000 + math.floor(time[2] / 1000) + lifetime
+                redis.pcall('ZADD', queue, 0, string.format('%s %.0f %s %s', order, expiry, lifetime, ARGV[1]))
+                redis.pcall('PEXPIRE', queue, lifetime + 1)
+                if type(value) == 'string' and not string.find(value, '^\(StoredValue.reservedPrefix)') then
+                    results[index] = string.sub(value, 1, \(OwnerID.digits))
+                end
+            end
+        end
+        return results
+        """)
+
     /// Lua code that defines the table `request` and the functions for a ``WaitQueue``. Requires ``keyHelpers``.
     ///
     /// - ARGV 1: The value of the lock.

@@ -1,4 +1,5 @@
 internal import RedlockCore
+internal import RedlockText
 
 /// A Lua script that runs on the nodes.
 ///
@@ -13,7 +14,7 @@ package struct Script: Sendable {
     package init(_ text: String) {
         func isComment(_ line: Substring) -> Bool { line.drop { $0 == " " }.hasPrefix("--") }
         source = text.split(separator: "\n").filter { !isComment($0) }.joined(separator: "\n")
-        digest = sha1(of: source)
+        digest = sha1(of: source.utf8)
     }
 }
 

@@ -17,7 +17,7 @@ enum MySQLStatements {
         SET SESSION sql_mode = 'STRICT_ALL_TABLES', SESSION innodb_lock_wait_timeout = 1,
         SESSION lock_wait_timeout = 1, SESSION completion_type = 'NO_CHAIN', SESSION autocommit = 1,
         SESSION sql_select_limit = 1000000, SESSION sql_big_selects = 1, SESSION sql_safe_updates = 0,
-        SESSION group_concat_max_len = 1024, SESSION time_zone = '+00:00'
+        SESSION group_concat_max_len = 8192, SESSION time_zone = '+00:00'
         """,
     ]
 
@@ -84,11 +84,12 @@ enum MySQLStatements {
     /// concatenated, and the counts of changed rows are added.
     static func texts(for statement: SQLStatement, isMariaDB: Bool) -> [String] {
         switch statement {
-        case .acquire(let key, let ownerID, let milliseconds, let label, let isContended):
-            acquire(
-                literal(key), values: values(ownerID, milliseconds: milliseconds, label: label),
-                isContended: isContended)
-                + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND owner = '\(ownerID)'"]
+        case .acquire(let key, let ownerID, let milliseconds, let label, let isContended, let place):
+            [place.map(checkQueue) ?? "SET @queued = 0"]
+                + acquire(
+                    literal(key), values: values(ownerID, milliseconds: milliseconds, label: label, unless: "@queued"),
+                    isContended: isContended)
+                + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND owner = '\(ownerID)' AND NOT @queued"]
         case .together(let changes):
             together(changes)
         case .extend(let key, let ownerID, let milliseconds):
@@ -118,9 +119,19 @@ enum MySQLStatements {
             ]
         case .clear(let key, let ownerID):
             ["\(freeing) WHERE resource = \(literal(key)) AND owner = '\(ownerID)'"]
-        case .free(let key, let ownerID):
+        case .free(let place, let ownerID):
             // Release the lock with an UPDATE, because a DELETE would deadlock with clients that insert the same key.
-            ["\(freeing) WHERE \(own(key, ownerID: ownerID))"]
+            ["\(freeing) WHERE \(own(place.key, ownerID: ownerID))"]
+        case .join(let place, let ownerID, let label, let ifHolding):
+            join(place, ownerID: ownerID, label: label, ifHolding: ifHolding)
+        case .leave(let place, let ownerID):
+            leave(place, ownerID: ownerID)
+        case .ahead(let place):
+            [ahead(of: place)]
+        case .waiters(let place):
+            [firstWaiters(before: place)]
+        case .places(let places, let renewing):
+            read(places, renewing: renewing)
         case .write(let key, let value, let milliseconds):
             [
                 "\(insert) VALUES (\(literal(key)), '', '1970-01-01', '') ON DUPLICATE KEY UPDATE owner = owner",
@@ -153,7 +164,7 @@ enum MySQLStatements {
             clean(after: cursor, horizon: horizon).map { limited($0, isMariaDB: isMariaDB) } + [
                 "SELECT HEX(IF(@rows = \(SQLStatement.pageRows), @last, NULL))"
             ]
-        case .subscribe, .unsubscribe, .announce:
+        case .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
         }
     }
@@ -161,20 +172,31 @@ enum MySQLStatements {
     private static let remaining = "CEIL(TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), expires) / 1000)"
 
     /// Returns a hexadecimal literal. Such a literal needs no escaping, so no server setting can change its meaning.
-    private static func literal(_ bytes: some Sequence<UInt8>) -> String { "x'\(bytes.hexadecimal)'" }
+    static func literal(_ bytes: some Sequence<UInt8>) -> String { "x'\(bytes.hexadecimal)'" }
 
     private static func microseconds(_ time: String) -> String { "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', \(time))" }
 
-    private static func end(_ milliseconds: Int64) -> String {
+    static func end(_ milliseconds: Int64) -> String {
         "UTC_TIMESTAMP(6) + INTERVAL \(milliseconds * 1_000) MICROSECOND"
     }
 
-    private static func own(_ key: [UInt8], ownerID: OwnerID) -> String {
+    static func own(_ key: [UInt8], ownerID: OwnerID) -> String {
         "resource = \(literal(key)) AND owner = '\(ownerID)' AND expires > UTC_TIMESTAMP(6)"
     }
 
-    private static func values(_ ownerID: OwnerID, milliseconds: Int64, label: String) -> String {
-        "'\(ownerID)', \(end(milliseconds)), \(literal(label.utf8))"
+    /// Returns the owner ID, the expiry and the label of an acquire. The key stays free if `isQueued` is true.
+    private static func values(_ ownerID: OwnerID, milliseconds: Int64, label: String, unless isQueued: String)
+        -> String
+    {
+        "'\(ownerID)', IF(\(isQueued), '1970-01-01', \(end(milliseconds))), \(literal(label.utf8))"
+    }
+
+    /// Returns the SQL that reads (hexadecimal key, owner ID, 0) for each of these keys that is held.
+    static func holders(of keys: [[UInt8]]) -> [String] {
+        let list = keys.map(literal).joined(separator: ",")
+        let text =
+            "SELECT LOWER(HEX(resource)), owner, 0 FROM redlock WHERE resource IN (\(list)) AND expires > UTC_TIMESTAMP(6)"
+        return keys.isEmpty ? [] : [text]
     }
 
     private static let freeing = "UPDATE redlock SET owner = '', expires = '1970-01-01'"
@@ -194,22 +216,17 @@ enum MySQLStatements {
     /// A release has succeeded if its owner ID held the key before the INSERT. An acquire has succeeded if its owner ID
     /// holds the key after the INSERT.
     private static func together(_ changes: [SQLChange]) -> [String] {
-        func holders(of changes: [SQLChange]) -> [String] {
-            let keys = changes.map { literal($0.key) }.joined(separator: ",")
-            let text = """
-                SELECT LOWER(HEX(resource)), owner, 0 FROM redlock WHERE resource IN (\(keys)) AND expires > UTC_TIMESTAMP(6)
-                """
-            return changes.isEmpty ? [] : [text]
-        }
         let rows = changes.map {
             let rest =
                 $0.isAcquire
-                ? values($0.ownerID, milliseconds: $0.milliseconds, label: $0.label)
+                ? values($0.ownerID, milliseconds: $0.milliseconds, label: $0.label, unless: isQueued($0.place))
                 : "'\($0.ownerID)', '1970-01-01', ''"
             return "(\(literal($0.key)), \(rest))"
         }
         let change = "\(insert) VALUES \(rows.joined(separator: ",")) \(update)"
-        return holders(of: changes.filter { !$0.isAcquire }) + [change] + holders(of: changes.filter(\.isAcquire))
+        let acquires = changes.filter(\.isAcquire).map(\.place)
+        return holders(of: changes.filter { !$0.isAcquire }.map(\.key))
+            + (acquires.isEmpty ? [] : [checkQueues(of: acquires)]) + [change] + holders(of: acquires.map(\.key))
     }
 
     /// Returns the SQL for an acquire, in one of two forms:
@@ -223,12 +240,12 @@ enum MySQLStatements {
         // Use two statements and a variable, because an UPDATE with a join can crash MariaDB 10.11.
         return [
             """
-            SET @expired = (SELECT 1 FROM redlock WHERE resource = \(key) AND expires <= UTC_TIMESTAMP(6)
+            SET @expired = (SELECT 1 FROM redlock WHERE resource = IF(@queued, NULL, \(key)) AND expires <= UTC_TIMESTAMP(6)
             FOR UPDATE SKIP LOCKED)
             """,
             """
             \(insert) SELECT \(key), \(values) FROM DUAL
-            WHERE @expired = 1 OR NOT EXISTS (SELECT 1 FROM redlock AS line WHERE resource = \(key)) \(update)
+            WHERE @expired = 1 OR NOT @queued AND NOT EXISTS (SELECT 1 FROM redlock AS line WHERE resource = \(key)) \(update)
             """,
         ]
     }

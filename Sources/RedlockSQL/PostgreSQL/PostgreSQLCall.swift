@@ -5,6 +5,11 @@ enum PostgreSQLCall {
     enum Parameter {
         case text(String)
         case bytes([UInt8])
+
+        /// An array of words that need no escaping, such as numbers.
+        static func array(_ words: [String]) -> Parameter { .text("{\"\(words.joined(separator: "\",\""))\"}") }
+
+        static func array(_ keys: [[UInt8]]) -> Parameter { array(keys.map { #"\\x"# + $0.hexadecimal }) }
     }
 
     case prepared(PostgreSQLStatements.Name, [Parameter])
@@ -19,18 +24,18 @@ extension SQLStatement {
         {
             [.prepared(statement, [.bytes(key), .text(ownerID.description), .text(String(number))])]
         }
-        func notifying(_ statement: PostgreSQLStatements.Name, _ key: [UInt8], _ ownerID: OwnerID) -> [PostgreSQLCall] {
-            let channel = PostgreSQLChannel(key)
+        func notifying(_ place: SQLPlace, _ ownerID: OwnerID) -> [PostgreSQLCall.Parameter] {
+            let channel = PostgreSQLChannel(place.key)
             return [
-                .prepared(
-                    statement,
-                    [.bytes(key), .text(ownerID.description), .text(channel.name), .text(String(channel.number))])
+                .bytes(place.key), .text(ownerID.description), .text(channel.name), .text(String(channel.number)),
+                .bytes(place.queue), .text(place.entry.order.description),
             ]
         }
         switch self {
-        case .acquire(let key, let ownerID, let milliseconds, let label, _):
+        case .acquire(let key, let ownerID, let milliseconds, let label, _, let place):
             let parameters: [PostgreSQLCall.Parameter] = [
                 .bytes(key), .text(ownerID.description), .text(String(milliseconds)), .text(label),
+                .bytes(place?.queue ?? []), .bytes(place?.row ?? []),
             ]
             return [.prepared(.take, parameters)]
         case .extend(let key, let ownerID, let milliseconds): return own(.extend, key, ownerID, milliseconds)
@@ -41,18 +46,30 @@ extension SQLStatement {
         case .state(let key): return [.prepared(.state, [.bytes(key)])]
         case .clear(let key, let ownerID):
             return [.prepared(.clear, [.bytes(key), .text(ownerID.description)])]
-        case .free(let key, let ownerID): return notifying(.free, key, ownerID)
-        case .announce(let key, let ownerID): return notifying(.announce, key, ownerID)
+        case .free(let place, let ownerID): return [.prepared(.free, notifying(place, ownerID))]
+        case .join(let place, let ownerID, let label, let ifHolding):
+            let parameters: [PostgreSQLCall.Parameter] = [
+                .bytes(place.key), .text(ownerID.description), .bytes(place.row), .text(String(place.lifetime)),
+                .text(label), .text(String(ifHolding)),
+            ]
+            return [.prepared(.join, parameters)]
+        case .leave(let place, let ownerID):
+            return [.prepared(.leave, notifying(place, ownerID) + [.text(String(place.entry.staysInQueue))])]
+        case .ahead(let place): return [.prepared(.ahead, [.bytes(place.queue), .bytes(place.row)])]
+        case .waiters(let place): return [.prepared(.waiters, [.bytes(place.queue)])]
+        case .places(let places, let renewing):
+            let parameters: [PostgreSQLCall.Parameter] = [
+                .array(places.map(\.key)), .array(places.map(\.queue)), .array(places.map(\.row)),
+                .text(String(renewing ? places[0].lifetime : 0)),
+            ]
+            return [.prepared(.places, parameters)]
         case .together(let changes):
-            // The array elements need no escaping, because keys and labels are encoded in hexadecimal.
-            func array(_ element: (SQLChange) -> String) -> PostgreSQLCall.Parameter {
-                .text("{\"\(changes.map(element).joined(separator: "\",\""))\"}")
-            }
-            let parameters = [
-                array { #"\\x"# + $0.key.hexadecimal }, array(\.ownerID.description), array { String($0.milliseconds) },
-                array { $0.label.utf8.hexadecimal },
-                array { PostgreSQLChannel($0.key).name },
-                array { String(PostgreSQLChannel($0.key).number) },
+            let channels = changes.map { PostgreSQLChannel($0.key) }
+            let parameters: [PostgreSQLCall.Parameter] = [
+                .array(changes.map(\.key)), .array(changes.map(\.ownerID.description)),
+                .array(changes.map { String($0.milliseconds) }), .array(changes.map(\.label.utf8.hexadecimal)),
+                .array(channels.map(\.name)), .array(channels.map { String($0.number) }),
+                .array(changes.map(\.place.queue)),
             ]
             return [.prepared(.together, parameters)]
         case .write(let key, let value, let milliseconds):

@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// The LISTEN/NOTIFY channel that announces the releases and grants of one key.
+/// The LISTEN/NOTIFY channel that tells the waiters for one key whose turn it is.
 ///
 /// NOTIFY serializes commits across the whole server, so a release notifies only if there is a subscriber. Each
 /// subscriber holds a shared advisory lock on the channel's number. A releasing client detects subscribers by trying to
@@ -20,12 +20,14 @@ package struct PostgreSQLChannel {
 
     var name: String { "redlock:" + String(UInt64(bitPattern: number), radix: 16) }
 
-    /// Returns a SQL expression that sends a message on the channel, unless there are no subscribers. The
-    /// expression evaluates to 0. The name and the number are SQL expressions too.
-    static func notification(_ message: Channel.Message, name: String, number: String) -> String {
+    /// Returns a SQL expression that sends a ``Channel/Message`` on the channel, unless there are no subscribers. The
+    /// name and the number are SQL expressions too.
+    ///
+    /// - Parameter messages: A query that returns the message's payload, or no row. It runs only for subscribers.
+    static func notification(_ messages: String, name: String, number: String) -> String {
         """
         CASE WHEN \(isFree("\(number)::bigint")) AND \(isFree("(\(anyChannel))::bigint")) THEN 0
-        ELSE length(pg_notify(\(name)::text, '\(String(decoding: message.payload, as: UTF8.self))')::text) END
+        ELSE (SELECT count(pg_notify(\(name)::text, payload)) FROM (\(messages)) message (payload)) END
         """
     }
 

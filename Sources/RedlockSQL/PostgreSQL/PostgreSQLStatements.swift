@@ -17,7 +17,11 @@ struct PostgreSQLStatements {
         case state
         case clear
         case free
-        case announce
+        case join
+        case leave
+        case ahead
+        case waiters
+        case places
         case together
         case write
         case holder
@@ -47,7 +51,8 @@ struct PostgreSQLStatements {
             // Lock the row only if its key has expired, and skip a row that another client is acquiring. If a refused
             // acquire locked the row too, competing clients would have to wait for each other's commits.
             """
-            WITH found AS MATERIALIZED (SELECT \(location(of: "$1::bytea")) AS location),
+            WITH found AS MATERIALIZED (SELECT \(location(of: "$1::bytea")) AS location
+            WHERE NOT EXISTS (SELECT \(waiters(in: "$5::bytea", before: "$6::bytea")))),
             taken AS (
             UPDATE \(table) SET owner = $2::text, holder = $4::text, expires = \(end("$3::bigint"))
             FROM found WHERE \(isTakeable) RETURNING 1),
@@ -77,13 +82,17 @@ struct PostgreSQLStatements {
         case .clear:
             changeOwn(Self.freed, if: "true") + "TABLE changed"
         case .free:
-            changeOwn(Self.freed)
-                + "SELECT \(PostgreSQLChannel.notification(.free, name: "$3", number: "$4")) FROM changed"
-        case .announce:
-            """
-            SELECT \(PostgreSQLChannel.notification(.taken, name: "$3", number: "$4"))
-            FROM \(table) WHERE \(isOfKey) AND owner = $2::text
-            """
+            freeText
+        case .join:
+            joinText
+        case .leave:
+            leaveText
+        case .ahead:
+            aheadText
+        case .waiters:
+            waitersText
+        case .places:
+            placesText
         case .write:
             """
             INSERT INTO \(table) AS stored (resource, owner, expires, holder)
@@ -122,7 +131,7 @@ struct PostgreSQLStatements {
         }
     }
 
-    private func end(_ milliseconds: String) -> String {
+    func end(_ milliseconds: String) -> String {
         "clock_timestamp() + \(milliseconds) * interval '1 ms'"
     }
 
@@ -134,7 +143,7 @@ struct PostgreSQLStatements {
     ///
     /// The drawback: if another transaction moves the row concurrently, an update by location misses the row. An
     /// acquire is then retried. A holder's update looks up the row again by key.
-    private func location(of key: String) -> String {
+    func location(of key: String) -> String {
         "(SELECT ctid FROM \(table) WHERE resource BETWEEN \(key) AND \(key) ORDER BY resource DESC LIMIT 1)"
     }
 
@@ -144,9 +153,9 @@ struct PostgreSQLStatements {
     /// the name silently, but it fails if its result changes type.
     private var tableType: String { "NULL::\(table)" }
 
-    private var isOfKey: String { "ctid = \(location(of: "$1::bytea"))" }
+    var isOfKey: String { "ctid = \(location(of: "$1::bytea"))" }
     private var isMarker: String { "ctid = \(location(of: "''"))" }
-    private static let lasts = "expires > clock_timestamp()"
+    static let lasts = "expires > clock_timestamp()"
 
     /// Returns a WITH clause that updates the row of key `$1` if the row has owner ID `$2` and matches `condition`. The
     /// subquery `changed` returns a row if the update succeeded.
@@ -168,34 +177,46 @@ struct PostgreSQLStatements {
 
     private static let freed = "owner = '', expires = 'epoch'"
 
+    /// The parameters are the key, the owner ID, the channel's name and number, the queue, and the request's order.
+    /// `OFFSET 0` keeps the server from looking for the first waiter twice.
+    private var freeText: String {
+        let message =
+            "SELECT * FROM (\(messageAfterRelease(in: "$5::bytea")) OFFSET 0) head (place) WHERE place <> $6::text"
+        return changeOwn(Self.freed)
+            + "SELECT \(PostgreSQLChannel.notification(message, name: "$3", number: "$4")) FROM changed"
+    }
+
     /// The batched form of ``Name/take`` and ``Name/free``, with arrays as parameters.
     ///
     /// The joins avoid comparing keys with `=`. With `=`, PostgreSQL could cache a full table scan as the query plan
     /// while the table is small, and keep using that plan after the table has grown.
     private var togetherText: String {
-        """
-        WITH asked AS MATERIALIZED (
-        SELECT *, convert_from(decode(digits, 'hex'), 'UTF8') AS label, \(location(of: "key")) AS location
-        FROM unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::bigint[])
-        AS asked (key, ours, ttl, digits, channel, channel_number)),
-        taken AS (
-        UPDATE \(table) SET owner = ours, holder = label, expires = \(end("ttl"))
-        FROM asked WHERE ttl > 0 AND \(isTakeable) RETURNING resource, owner),
-        made AS (
-        INSERT INTO \(table) (resource, owner, expires, holder)
-        SELECT key, ours, \(end("ttl")), label FROM asked WHERE ttl > 0 AND location IS NULL
-        ON CONFLICT (resource) DO NOTHING RETURNING resource, owner),
-        gone AS (UPDATE \(table) SET \(Self.freed) FROM asked WHERE ttl = 0 AND ctid = location
-        AND owner = ours AND expires > clock_timestamp() RETURNING asked.*),
-        missed AS MATERIALIZED (SELECT * FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone)
-        AND ours = (SELECT owner FROM \(table) WHERE ctid = location)),
-        moved AS (UPDATE \(table) SET \(Self.freed) FROM missed WHERE resource BETWEEN key AND key
-        AND owner = ours AND expires > clock_timestamp() RETURNING missed.*)
-        SELECT encode(resource, 'hex'), owner, \(tableType) FROM (TABLE taken UNION ALL TABLE made) granted
-        UNION ALL SELECT encode(key, 'hex'), ours,
-        CASE WHEN \(PostgreSQLChannel.notification(.free, name: "channel", number: "channel_number")) = 0 THEN \(tableType) END
-        FROM (TABLE gone UNION ALL TABLE moved) freed
-        """
+        let notification = PostgreSQLChannel.notification(
+            messageAfterRelease(in: "queue"), name: "channel", number: "channel_number")
+        return """
+            WITH asked AS MATERIALIZED (
+            SELECT *, convert_from(decode(digits, 'hex'), 'UTF8') AS label, \(location(of: "key")) AS location,
+            ttl > 0 AND NOT EXISTS (SELECT \(waiters(in: "queue"))) AS may_take
+            FROM unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::bigint[], $7::bytea[])
+            AS asked (key, ours, ttl, digits, channel, channel_number, queue)),
+            taken AS (
+            UPDATE \(table) SET owner = ours, holder = label, expires = \(end("ttl"))
+            FROM asked WHERE may_take AND \(isTakeable) RETURNING resource, owner),
+            made AS (
+            INSERT INTO \(table) (resource, owner, expires, holder)
+            SELECT key, ours, \(end("ttl")), label FROM asked WHERE may_take AND location IS NULL
+            ON CONFLICT (resource) DO NOTHING RETURNING resource, owner),
+            gone AS (UPDATE \(table) SET \(Self.freed) FROM asked WHERE ttl = 0 AND ctid = location
+            AND owner = ours AND expires > clock_timestamp() RETURNING asked.*),
+            missed AS MATERIALIZED (SELECT * FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone)
+            AND ours = (SELECT owner FROM \(table) WHERE ctid = location)),
+            moved AS (UPDATE \(table) SET \(Self.freed) FROM missed WHERE resource BETWEEN key AND key
+            AND owner = ours AND expires > clock_timestamp() RETURNING missed.*)
+            SELECT encode(resource, 'hex'), owner, \(tableType) FROM (TABLE taken UNION ALL TABLE made) granted
+            UNION ALL SELECT encode(key, 'hex'), ours,
+            CASE WHEN \(notification) = 0 THEN \(tableType) END
+            FROM (TABLE gone UNION ALL TABLE moved) freed
+            """
     }
 
     /// A SQL expression for the row's fencing counter. If the row has none, the value is the table's low-water mark,

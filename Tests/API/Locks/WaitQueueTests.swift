@@ -216,6 +216,18 @@ struct WaitQueueTests {
         #expect(scene.order == [1])
     }
 
+    @Test("A release wakes another client's request for several names that was made in the same microsecond")
+    func sameInstant() async throws {
+        let scene = try Scene(processes: 2)
+        for process in scene.processes { try await process.withLock("warm", waitingUpTo: .zero) { _ in } }
+        let held = try await scene.processes[0].acquire(
+            ["a", "b"], ttl: .seconds(60), waitingUpTo: .seconds(20), autoRenew: false)
+        let waiter = await scene.queue(1, as: 1, ["a", "c"])
+        await held.release()
+        try await scene.end([waiter])
+        #expect(scene.order == [1])
+    }
+
     @Test("queueLength ignores an in-memory node that returns only errors")
     func refusingNode() async throws {
         let scene = try Scene(processes: 2)

@@ -46,7 +46,7 @@ struct PreconditionTests {
             for _ in 1...2 { queue.remove(0) }
         }
         all["the request has already joined"] = {
-            for _ in 1...2 { _ = $0.waiting.join(0, key: $0.key, wanting: .whole, at: $0.batch.now) }
+            for _ in 1...2 { _ = $0.waiting.join(0, key: $0.key, wanting: .whole) }
         }
         all["cannot remove a local queue that is in use"] = { $0.queues.remove(0) }
         all["the placeholder generator must not be used"] = { _ = $0.batch.context.random() }

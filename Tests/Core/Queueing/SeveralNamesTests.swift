@@ -66,6 +66,19 @@ struct SeveralNamesTests {
         script.unanswered(0).contains { $0.isAcquire && $0.names[0] == Array("b".utf8) }
     }
 
+    @Test("A request that moves to another queue ranks there by its arrival", arguments: [0, 20])
+    func movesAhead(earlier: Int) {
+        var queues = NameQueues()
+        let shop = ResourceKey(bytes: [1])
+        queues.join(earlier, for: ResourceKey(bytes: [0]), arrival: Instant(nanoseconds: Int64(earlier)))
+        for index in Array(0..<40).filter({ $0 != earlier }) + [earlier] {
+            queues.join(index, for: shop, arrival: Instant(nanoseconds: Int64(index)))
+        }
+        #expect((0..<40).filter { !queues.maySleep($0) } == Array(0..<NameQueues.awakeLimit))
+        for index in 0..<40 { queues.leave(index) }
+        #expect(Array(AnyIterator { queues.nextWoken() }) == Array(NameQueues.awakeLimit..<40))
+    }
+
     @Test("A sleeper is woken when a request before it ends")
     func movesUp() {
         playSleeper { script, first, _ in

@@ -330,42 +330,6 @@ struct WaitingTests {
         }
     }
 
-    @Test(
-        "Only without wait queues, a process backs off after passing a lock around for the fallback delay",
-        arguments: [true, false])
-    func pauseForOthers(hasQueues: Bool) {
-        play(nodes: 1, stores: [hasQueues ? .redis : .postgreSQL]) { script in
-            let locks = (1...4).map { _ in script.acquire(wait: .seconds(60)) }
-            let handsOverAtOnce = zip([0, 1_000, 200] as [Int64], 0...).map { milliseconds, holder in
-                script.run(for: .milliseconds(milliseconds))
-                script.release(locks[holder])
-                script.run()
-                return script.isGranted(locks[holder + 1])
-            }
-            #expect(handsOverAtOnce == [true, hasQueues, true])
-        }
-    }
-
-    @Test("The pause for other processes applies neither after a refusal, nor to a request whose wait is over")
-    func noPauseForOthers() {
-        play(nodes: 1, stores: [.postgreSQL]) { script in
-            let locks = (1...2).map { _ in script.acquire(wait: .seconds(60)) }
-            for _ in 1...3 { script.refuseAll() }
-            while !script.isGranted(locks[0]) { script.run(for: .milliseconds(100)) }
-            script.release(locks[0])
-            script.run()
-            #expect(script.isGranted(locks[1]))
-        }
-        play(nodes: 1, stores: [.postgreSQL]) { script in
-            let first = script.acquire(wait: .seconds(60))
-            let overdue = script.acquire()
-            script.advance(by: .seconds(1))
-            script.cancel(first)
-            script.run()
-            #expect(script.isGranted(overdue))
-        }
-    }
-
     @Test("A release that is announced during an attempt causes another attempt")
     func releaseDuringVotes() {
         waiting { script, _ in

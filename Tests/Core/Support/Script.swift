@@ -516,6 +516,7 @@ extension Script {
         let held = nodes[node].keys[command.key].flatMap { now < $0.expiry ? $0 : nil }
         switch command.operation {
         case .verb(let verb): return execute(verb, of: command, held, on: node)
+        case .keepPlace: return held.map { .refused(owner: $0.ownerID) } ?? .missing
         case .write, .ask(.value): return .granted
         case .ask(.identity), .ask(.persistence): return .identity(handshake(of: node))
         case .replaceMarker(let text, let old):

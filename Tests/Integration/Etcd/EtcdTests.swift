@@ -412,13 +412,13 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
-    @Test("An etcd response of more than 1 MiB is rejected")
+    @Test("An etcd response of more than 4 MiB is rejected")
     func longAnswer() async throws {
         let server = try HostileServer(
-            .sends("HTTP/1.1 200 OK\r\nContent-Length: 9999999\r\n\r\n" + String(repeating: "x", count: 1 << 21)))
+            .sends("HTTP/1.1 200 OK\r\nContent-Length: 9999999\r\n\r\n" + String(repeating: "x", count: 1 << 23)))
         let redlock = try Redlock.forTest(["etcd://127.0.0.1:\(server.port)"])
         let refusal = await Self.refusal(of: redlock)
-        #expect(refusal.contains("longer than 1024 KiB"), "\(refusal)")
+        #expect(refusal.contains("longer than 4096 KiB"), "\(refusal)")
         await redlock.shutdown()
     }
 

@@ -166,6 +166,34 @@ struct WaitQueueTests {
         await redlock.shutdown()
     }
 
+    /// Slow: the standby renews its entries twice.
+    @Test("A standby for 500 names renews them in batches, with three commands for each", .timeLimit(.minutes(2)))
+    func standby() async throws {
+        let cluster = try await startCluster(nodes: 1, persistence: .none)
+        let node = cluster.nodes[0]
+        node.command("EVAL", "for i=1,500 do redis.call('set','shard'..i,string.rep('a',40),'PX',600000) end", "0")
+        func calls() -> [Substring: Int] {
+            guard case .string(let info) = node.command("INFO", "commandstats") else { return [:] }
+            let pairs = info.matches(of: /cmdstat_(\w+):calls=(\d+)/).map { ($0.1, Int($0.2) ?? 0) }
+            return Dictionary(pairs, uniquingKeysWith: +)
+        }
+        let redlock = try Redlock.forTest(cluster.urls)
+        let waiters = (1...500).map { number in
+            Task { try await redlock.withLock("shard\(number)", waitingUpTo: .seconds(600)) { _ in } }
+        }
+        try await eventually("a whole round of renewals needs no attempt") {
+            node.command("CONFIG", "RESETSTAT")
+            try await eventually("1,000 entries are renewed") { calls()["zadd", default: 0] >= 1_000 }
+            return calls()["set"] == nil
+        }
+        let counts = calls().filter { $0.key != "info" }
+        let renewals = counts["zadd", default: 0]
+        #expect(counts.values.reduce(0, +) < renewals * 4)
+        #expect(counts["eval", default: 0] + counts["evalsha", default: 0] < renewals / 4)
+        for waiter in waiters { waiter.cancel() }
+        await redlock.shutdown()
+    }
+
     @Test("A waiter subscribes again after a node has refused that for a while")
     func busyNode() async throws {
         let cluster = try await startCluster(nodes: 1)

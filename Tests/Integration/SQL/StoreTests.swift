@@ -289,11 +289,13 @@ struct SQLNodeTests {
         try server.administrate("DO $$BEGIN FOR turn IN 1..3000 LOOP UPDATE redlock SET holder = ''; END LOOP; END$$")
         let own = "'resource', 'other'"
         let calls: [PostgreSQLStatements.Name: String] = [
-            .take: "(\(own), 1000, '')", .extend: "(\(own), 1000)", .shorten: "(\(own), 1000)", .raise: "(\(own), 7)",
-            .state: "('resource')", .free: "(\(own), '', 0)", .holder: "('resource')", .counter: "('resource')",
+            .take: "(\(own), 1000, '', 'q', 'r')", .extend: "(\(own), 1000)", .shorten: "(\(own), 1000)",
+            .raise: "(\(own), 7)",
+            .state: "('resource')", .free: "(\(own), '', 0, 'q', '')", .holder: "('resource')",
+            .counter: "('resource')",
             .serverInfo: "",
         ]
-        let refused = [(PostgreSQLStatements.Name.free, "('resource', 'mine', '', 0)")]
+        let refused = [(PostgreSQLStatements.Name.free, "('resource', 'mine', '', 0, 'q', '')")]
         for (statement, arguments) in calls.map({ ($0, $1) }) + refused {
             let count = "pg_stat_get_xact_blocks_fetched('redlock'::regclass)"
             let output = try server.administrate(

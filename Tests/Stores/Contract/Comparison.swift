@@ -100,8 +100,9 @@ final class Comparison {
             let names = command.names.map { String(decoding: $0, as: UTF8.self) }
             let words =
                 "\(command.operation) \(command.mode) \(command.entry.map { "\($0)" } ?? "") \(names) \(command.ownerID.description.dropFirst(16).prefix(4))"
-            // A key of etcd may get a lease that is a second old.
-            let earliest = model.time - slack - min(overtime, .seconds(1))
+            let real = untimed(real, like: model)
+            // A key of etcd may get a lease that is a second old, and its time is rounded down.
+            let earliest = model.time - slack - min(overtime, .seconds(2))
             let isInTime = (earliest...model.time + slack + overtime + renewal).contains(real.time)
             try require(
                 real.comparable == model.comparable && isInTime,
@@ -113,6 +114,16 @@ final class Comparison {
         }
         try hear(expected.flatMap(\.messages))
         return true
+    }
+
+    /// Gives etcd's refusal the model's time if other waiters are ahead. etcd may then report none, or the first
+    /// waiter's.
+    private func untimed(_ real: Answer, like model: Answer) -> Answer {
+        guard subject.capabilities == .etcd, case .refused(let blocker, let remaining, let owner, let ahead) = real,
+            ahead > 0,
+            remaining == nil || blocker == .waiter
+        else { return real }
+        return .refused(blocker, remaining: model.time, owner: owner, ahead: ahead)
     }
 
     private func beginStory(names: Int = 3) throws {
@@ -144,6 +155,7 @@ extension Comparison {
                         continue
                     }
                     let model = story.execute(command, needsScript: false, at: before)
+                    let real = untimed(real, like: model.answer)
                     try require(real.comparable == model.answer.comparable, "\(command): \(real), not \(model.answer)")
                     let tolerance = wall - storyBegan + overtime + .seconds(1)
                     try require(abs((real.time - model.answer.time).count) <= tolerance.count, "\(command): \(real)")

@@ -13,10 +13,11 @@ struct ContractTests {
         "extend missing", "repair repaired",
         "repair granted", "repair refused", "raise granted", "raise tooLow", "raise refused", "raise missing",
         "release released", "release granted", "release refused", "release missing", "ask key",
+        "keepPlace refused", "keepPlace missing", "holder", "waiter",
     ]
 
-    /// Every reason for a refusal, on stores that have all kinds of locks.
-    private static let obstacles: Set = ["holder", "name", "permitTaken", "waiter"]
+    /// The further reasons for a refusal, on stores that have all kinds of locks.
+    private static let obstacles: Set = ["name", "permitTaken"]
 
     /// Slow with the package traits: each store starts twice, and a key of etcd takes 10 s to expire.
     @Test(

@@ -40,7 +40,6 @@ struct Story {
             command = Command(.verb(.release()), key: command.key, ownerID: command.ownerID, mode: command.mode)
         }
         if command.setsKey { setters[command.ownerID, default: []].insert(client) }
-        if case .acquire(let ttl, .contended) = command.verb { command.announcesGrant = ttl > 5_000 }
         command.isForeign = setters[command.ownerID] != [client]
         return command
     }
@@ -49,9 +48,8 @@ struct Story {
     mutating func execute(_ command: Command, needsScript: Bool, at wall: Nanoseconds) -> (
         answer: Answer, messages: [Channel.Message]
     ) {
-        (model.hasScripts, model.hasQueues) = (store == .redis && needsScript, store == .redis)
+        (model.hasScripts, model.queueing) = (store == .redis && needsScript, store.queueing)
         if let refusal = store.refusal(of: command) { return (refusal, []) }
-        let command = store.received(command)
         let resources = command.names.map { names.firstIndex(of: $0) ?? -1 }
         model.forgetMessages()
         let (answer, _) =
@@ -69,12 +67,27 @@ extension Story {
     mutating func nextCommand(_ random: inout SplitMix64) -> Command {
         let ttl: Int64 = random.choose(store.hasWallClock ? [2_000, 5_000, 20_000, 600_000] : [5_000, 600_000])
         let number = Int64.random(in: 1...12, using: &random)
-        let choice = Int.random(in: 0..<23, using: &random)
+        let choice = Int.random(in: 0..<25, using: &random)
+        guard choice < 23 else { return keepPlace(in: random.choose(names.indices), &random) }
         guard choice < 20 else { return commandForValue(version: number, &random) }
         guard choice >= 3 else { return Command(asking: .key, key: random.choose(names)) }
         var command = takes.isEmpty || choice < 10 ? take(ttl, number, &random) : followUp(ttl, number, &random)
         if Bool.random(using: &random) { command.scriptMode = .source }
         if command.isAcquire || command.verb == .release() { command.entry = entry(&random) }
+        // A plain SET has no entry.
+        if case .acquire(_, .plain) = command.verb { command.entry = nil }
+        return command
+    }
+
+    /// The renewal of an entry, most often of one that is in the queue. It is sent with its source, because the model
+    /// does not follow which servers have cached that script.
+    private func keepPlace(in index: Int, _ random: inout SplitMix64) -> Command {
+        let queued = model.queues[index].entries.map(\.waiter.order)
+        let order = random.choose(queued + queued + [WaitQueue.Order(arrival: .seconds(2))])
+        var command = Command(
+            .keepPlace, key: names[index], ownerID: OwnerID(number: random.next()),
+            entry: WaitQueue.Entry(order: order, milliseconds: 30_500))
+        command.scriptMode = .source
         return command
     }
 
@@ -94,6 +107,10 @@ extension Story {
             .release(),
         ]
         var (verb, entry) = (verbs[0], WaitQueue.Entry?.none)
+        let waiter = WaitQueue.Entry(order: WaitQueue.Order(arrival: .seconds(1)), milliseconds: 600_000)
+        guard random.next() % 4 > 0 else {
+            return names.map { Command(.keepPlace, key: $0, ownerID: .anonymous, entry: waiter) }
+        }
         return names.indices.compactMap { index in
             if index == 0 || random.next() % 25 == 0 {
                 verb = random.choose(verbs)
@@ -104,9 +121,9 @@ extension Story {
             switch random.next() % 60 {
             case 0...3: return nil
             case 4...5: return Command(asking: .key, key: names[index])
-            case 6 where store.hasAllModes && model.keys[index]?.form == .lock:
+            case 6 where model.keys[index]?.form == .lock:
                 command = Command(.verb(.acquire(milliseconds: 600_000, .contended)), key: names[index], ownerID: fresh)
-                command.entry = WaitQueue.Entry(order: WaitQueue.Order(arrival: .seconds(1)), milliseconds: 600_000)
+                command.entry = waiter
             case 15... where !command.isAcquire && model.keys[index]?.form == .lock:
                 command.ownerID = model.keys[index]?.ownerID ?? fresh
             default: break

@@ -65,6 +65,8 @@ private struct Wire {
     private mutating func answer(_ request: EtcdQueue.Request) {
         switch request {
         case .grant(_, let seconds): queue.endGrant(seconds)
+        case .grantForWaiters(let id, let seconds), .keepAlive(let id, let seconds):
+            queue.endRequestForWaiters(id: id, seconds: seconds, isAlive: true)
         case .timeToLive(let lease):
             if answersQuestions { queue.endQuestion(about: lease, seconds: 2, at: now * 1_000_000) }
         case .transaction where revocations > 0:
@@ -86,7 +88,12 @@ private struct Wire {
             "key": first?["key"], "value": .string(Base64.encode([UInt8]("\(holder) ".utf8))),
             "lease": .number(EtcdLease.firstID(seconds: 10) + Int64(key) + 1),
         ])
-        return .record(["responses": .array([.record(["response_range": .record(["kvs": .array([pair])])])])])
+        let lock = JSON.record(["response_range": .record(["kvs": .array([pair])])])
+        // An acquire also reads the waiters, of which there are none.
+        let waiters = request.elements(of: "failure").dropFirst().map { _ in
+            JSON.record(["response_range": .object([])])
+        }
+        return .record(["responses": .array([lock] + waiters)])
     }
 }
 

@@ -24,7 +24,8 @@ struct SQLBatchTests {
     private static func keys(_ batch: SQLBatch) -> [String] {
         batch.statements.compactMap {
             switch $0 {
-            case .acquire(let key, _, _, _, _), .free(let key, _): String(decoding: key, as: UTF8.self)
+            case .acquire(let key, _, _, _, _, _): String(decoding: key, as: UTF8.self)
+            case .free(let place, _): String(decoding: place.key, as: UTF8.self)
             case .together(let changes): String(decoding: changes.flatMap(\.key), as: UTF8.self)
             default: nil
             }

@@ -48,7 +48,9 @@ struct SQLNodeConnectionTests {
             if case .answers(let more) = $0 { answers += more.count }
         }
         connection.open()
-        for _ in 0...SQLNodeConnection.commandsPerBatch { connection.take(.holder(of: [1])) }
+        for _ in 0...SQLNodeConnection.commandsPerBatch {
+            connection.take(SQLCommandPlan(Command(asking: .value, key: [1]), of: .postgreSQL))
+        }
         connection.flush()
         #expect(answers == SQLNodeConnection.commandsPerBatch + 1)
     }

@@ -161,7 +161,7 @@ struct NodeTrust: Sendable {
         clock.answeredAt = batch.now
         guard case .clock(let wall) = answer else { return nil }
         clock.estimate(wall: wall, sentAt: sentAt, at: batch.now)
-        guard batch.policy.watchesClocks,
+        guard batch.policy.watchesClocks, batch.policy.stores[node].hasWallClock,
             let gain = clock.detectGain(wall: wall, sentAt: sentAt, at: batch.context)
         else { return nil }
         reportEarlyExpiry(.clockGained(node: node, by: gain), into: &batch)

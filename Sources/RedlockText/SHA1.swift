@@ -1,9 +1,9 @@
-/// Returns the SHA-1 digest (RFC 3174, section 6.1) as 40 hexadecimal digits. Redis identifies a script by this digest.
-func sha1(of text: String) -> String {
+/// Returns the SHA-1 digest (RFC 3174, section 6.1) as 40 hexadecimal digits. It names Redis scripts and wait queues.
+package func sha1(of bytes: some Collection<UInt8>) -> String {
     func rotated(_ word: UInt32, _ bits: UInt32) -> UInt32 { word << bits | word >> (32 - bits) }
-    var message = [UInt8](text.utf8) + [0x80]
+    var message = [UInt8](bytes) + [0x80]
     message += repeatElement(0, count: (120 - message.count % 64) % 64)
-    message += (0..<8).reversed().map { UInt8(truncatingIfNeeded: (text.utf8.count * 8) >> ($0 * 8)) }
+    message += (0..<8).reversed().map { UInt8(truncatingIfNeeded: (bytes.count * 8) >> ($0 * 8)) }
 
     var state: [UInt32] = [0x6745_2301, 0xefcd_ab89, 0x98ba_dcfe, 0x1032_5476, 0xc3d2_e1f0]
     for block in stride(from: 0, to: message.count, by: 64) {
