@@ -55,7 +55,7 @@ package struct LockReport: Hashable, Sendable {
         let silent = all.subtracting(answering)
         let owners = Self.owners(keys)
         let taken = owners.reduce(NodeSet()) { $0.union($1.nodes) }
-        let reserving = all.filter { keys[$0]?.value == .reserved }
+        let reserving = all.filter { keys[$0]?.isReserved == true }
         // Find the holders by testing each owner for a quorum. Picking the owner with the most nodes would be wrong
         // while the node list changes: the holder may have a quorum of the old list, while another client's attempt has
         // more nodes in the new list.
@@ -137,4 +137,9 @@ extension StoredValue {
         case .sharedHolders, .reserved, .other: self
         }
     }
+}
+
+extension KeyReport {
+    /// Whether the lock is free, but kept for a waiter. Only Redis has a key for that.
+    fileprivate var isReserved: Bool { value == .reserved || value == nil && !waiters.isEmpty }
 }

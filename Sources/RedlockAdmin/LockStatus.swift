@@ -112,8 +112,7 @@ public struct LockStatus: Hashable, Sendable {
     public let holders: [Owner]
     /// The total number of holders, including any that ``holders`` omits.
     public let holderCount: Int
-    /// The waiting requests in queue order, at most 64. Only the first request of each process is listed. Empty on
-    /// stores other than Redis and Valkey.
+    /// The waiting requests in queue order, at most 64. Only the first request of each process is listed.
     public let waiters: [Waiter]
     /// The kind of lock stored on the nodes; `exclusive` if no node has a key.
     public let kind: Kind
@@ -126,7 +125,7 @@ public struct LockStatus: Hashable, Sendable {
     ///
     /// - `held`: until fewer than a quorum of nodes have the key. The holder's own validity ends a little earlier.
     /// - `split`: until somebody can acquire the lock.
-    /// - `reserved`: until the first waiter loses its place in the queue, unless it renews that place.
+    /// - `reserved`: until the first waiter loses its place in the queue, unless it renews that place. Zero on SQL and etcd.
     /// - `leftover`: until the last key of ``owner`` is gone.
     public let remaining: Duration?
     /// Whether new readers are refused because a writer or a semaphore request is waiting.

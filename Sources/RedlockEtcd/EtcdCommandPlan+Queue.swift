@@ -102,7 +102,9 @@ extension EtcdCommandPlan {
     /// Creates a plan for ``Command/Operation/keepPlace``. The entry's lease is kept alive beside this read, so the plan
     /// writes only if the entry must move to a new lease.
     init(keeping place: EtcdPlace) {
-        let reads = [EtcdRequest.range(EtcdKeys.lock(place.key)), EtcdRequest.range(place.entryKey)]
+        let reads = [
+            EtcdRequest.range(EtcdKeys.lock(place.key)), EtcdRequest.range(place.entryKey), place.readWaiters(1),
+        ]
         self.init(key: place.key) { context in
             EtcdRequest.transaction(
                 if: [EtcdRequest.lease(of: place.turnKey, is: .equal, lease: context.waiterLease)], success: reads,
@@ -110,20 +112,22 @@ extension EtcdCommandPlan {
         } outcome: { result, _ in
             let responses = result.responses
             guard responses.count == reads.count, responses[1].pair != nil else { return .answer(.missing) }
-            let answer: Answer = responses[0].pair.map { .refused(owner: $0.ownerID ?? .anonymous) } ?? .missing
-            return result.succeeded ? .answer(answer) : .instead(EtcdCommandPlan(moving: place, answer: answer))
+            let isBehind = responses[2].pair?.key != place.entryKey
+            let answer: Answer =
+                responses[0].pair.map { .refused(owner: $0.ownerID ?? .anonymous) }
+                ?? (isBehind ? .refused(.waiter) : .missing)
+            return result.succeeded ? .answer(answer) : .instead(EtcdCommandPlan(rejoining: place))
         }
         self.place = place
     }
 
-    /// - Parameter answer: The answer unless the lock is free by now, in which case its turn key may have missed that.
-    private init(moving place: EtcdPlace, answer: Answer) {
+    /// Creates a plan that writes the waiter's keys again, and then renews them. The lock is read afterwards, because a
+    /// release may have found the turn key missing.
+    private init(rejoining place: EtcdPlace) {
         self.init(key: place.key) { context in
-            EtcdRequest.transaction(success: [
-                EtcdRequest.range(EtcdKeys.lock(place.key)), place.join(lease: context.waiterLease),
-            ])
-        } outcome: { result, _ in
-            .answer(result.responses.first?.pair == nil ? .missing : answer)
+            EtcdRequest.transaction(success: [place.join(lease: context.waiterLease)])
+        } outcome: { _, _ in
+            .instead(EtcdCommandPlan(keeping: place))
         }
         self.place = place
     }

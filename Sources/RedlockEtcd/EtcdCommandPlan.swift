@@ -68,6 +68,8 @@ struct EtcdCommandPlan: Sendable {
     }
 
     var isAcquire: Bool { command?.isAcquire == true }
+    /// Whether the plan reads the server's clock or identity.
+    var isCheck: Bool { !writes && key.isEmpty }
     var writes: Bool { if case .ask? = command?.operation { false } else { true } }
 }
 

@@ -201,6 +201,9 @@ extension EtcdQueue {
         }
         let chosen = (first + retries).prefix(Self.commandsPerTransaction).sorted { $0.index < $1.index }
         guard !chosen.isEmpty else { return [] }
+        // The checks that precede a command wait with it for its etcd lease, which saves a transaction.
+        let awaitsLease = entries.contains { $0.isUnsent && !$0.isDelayed && context(of: $0) == nil }
+        if awaitsLease, chosen.allSatisfy({ entries[$0.index].plan.isCheck }) { return [] }
         transaction = (chosen.map { answered + $0.index }, now)
         for (index, _) in chosen { setState(.sent, of: index) }
         return [.transaction(chosen.map { entries[$0.index].plan.request!($0.context) })]

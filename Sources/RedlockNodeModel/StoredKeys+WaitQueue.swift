@@ -124,7 +124,9 @@ extension StoredKeys {
         guard !isReplica, entries.contains(where: { $0.waiter.order == command.order }) else { return .missing }
         place(command, resource: resource, at: wall)
         if queueing != .checking { queues[resource].expiresAt = wall + command.queueLifetime }
-        return held(resource).map { .refused(owner: $0.owner) } ?? .missing
+        // Redis does not look at the other entries, which would cost a command for each name.
+        let isBehind = queueing == .checking && entries[0].waiter.order != command.order
+        return held(resource).map { .refused(owner: $0.owner) } ?? (isBehind ? .refused(.waiter) : .missing)
     }
 }
 

@@ -1,12 +1,14 @@
 /// Decides when a waiter polls next, from the speed at which its queue moves. Times are in nanoseconds.
 ///
 /// A lock is unused until its first waiter has polled, but quick polls of all waiters would load the server. The rule:
-/// *a waiter polls shortly before it expects its turn. While the queue stands still, it waits for at least a tenth of
-/// that time.* So a waiter polls a few times for each grant, and a standby once a second.
+/// *a waiter polls after 60 % of the time that it expects the waiters ahead to take, and the first waiter four times for
+/// each turn. While the queue stands still, the expected turn grows.* So a busy name costs about six polls for each
+/// grant, and a standby one a second.
 struct PollingPace {
     static let intervals: ClosedRange<Int64> = 5_000_000...1_000_000_000
-    /// The longest time that a turn is expected to take. A long hold says little about the next one.
-    private static let longestTurn: Int64 = 200_000_000
+    /// The limit on the measured time of a turn. That time includes late polls, so without a limit they would make each
+    /// other later and later.
+    private static let longestTurn: Int64 = 50_000_000
 
     private(set) var ahead: Int
     /// The estimated time between two grants.
@@ -31,8 +33,8 @@ struct PollingPace {
         }
         self.ahead = ahead
         let quiet = now - movedAt
-        let expected = min(max(turn, quiet / 2), Self.longestTurn)
-        let interval = max(expected * Int64(3 * ahead + 2) / 4, quiet / 10)
+        let expected = max(min(turn, Self.longestTurn), quiet * 2 / 5)
+        let interval = min(expected, 4 * Self.intervals.upperBound) * Int64(60 * ahead + 25) / 100
         due = now + min(max(interval, Self.intervals.lowerBound), Self.intervals.upperBound)
         earliest = (now + due) / 2
     }

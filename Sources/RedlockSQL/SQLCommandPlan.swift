@@ -44,8 +44,8 @@ extension SQLCommandPlan {
             let renewal = SQLStatement.places([SQLPlace(command.key, entry: command.entry)], renewing: true)
             self.init(command.key, statements: [renewal]) { results in
                 let state = SQLPlace.State(results[0])
-                guard let holder = state.holder, state.ahead != nil else { return .missing }
-                return .refused(owner: holder)
+                guard let ahead = state.ahead else { return .missing }
+                return state.holder.map { .refused(owner: $0) } ?? (ahead > 0 ? .refused(.waiter) : .missing)
             }
         case .write(let value, let milliseconds):
             let write = SQLStatement.write(key: command.key, value, milliseconds: milliseconds ?? Self.endlessTime)
@@ -264,9 +264,8 @@ extension SQLCommandPlan {
         return SQLCommandPlan(statements: [.subscribe(key: key)]) { _ in .granted }
     }
 
-    static func refusedSubscription(_ reason: String) -> SQLCommandPlan {
-        SQLCommandPlan { _ in .failed(.denied, reason) }
-    }
+    /// A plan that confirms a subscription without making it.
+    static let skippedSubscription = SQLCommandPlan { _ in .granted }
 }
 
 extension ConnectionEvent {

@@ -5,7 +5,7 @@ internal import RedlockPlatform
 /// The transport for nodes that are SQL servers.
 package final class SQLTransport: Transport {
     /// The maximum number of subscriptions of one client on one node. The number is limited because the server searches
-    /// all subscriptions for each notification.
+    /// all subscriptions for each notification. Further waiters find their turn when they renew their queue entries.
     static let subscriptions = 1_000
 
     private struct Node {
@@ -117,11 +117,8 @@ package final class SQLTransport: Transport {
     package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
         if let poller = nodes[node].poller { return poller.subscribe(isWanted, to: key) }
         nodes[node].subscriptions += isWanted ? 1 : -1
-        let isRefused = isWanted && nodes[node].subscriptions > Self.subscriptions
-        nodes[node].listener?.take(
-            isRefused
-                ? .refusedSubscription("more than \(Self.subscriptions) subscriptions")
-                : .subscription(isWanted, to: key))
+        let isSkipped = isWanted && nodes[node].subscriptions > Self.subscriptions
+        nodes[node].listener?.take(isSkipped ? .skippedSubscription : .subscription(isWanted, to: key))
     }
 
     package func flush() {

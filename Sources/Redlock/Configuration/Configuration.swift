@@ -99,11 +99,8 @@ extension Redlock {
         /// The interval at which a waiting caller polls, in case a release notification is lost. Default 1 s; 1 ms to 1
         /// hour. Up to 50% of jitter is added.
         ///
-        /// Each poll costs one command per node and awaited resource. A dead waiter keeps its place in the nodes' wait
-        /// queues for twice this interval plus 0.5 s.
-        ///
-        /// If the nodes have no wait queues, tasks of one process pass a lock among themselves for this long. Then they
-        /// pause for one ``retryDelay`` to give other processes a turn.
+        /// Each poll also renews the caller's place in the nodes' wait queues. A dead waiter keeps its place for twice
+        /// this interval plus 0.5 s, and on etcd up to 3.5 s longer.
         public var fallbackDelay = Duration(Settings.standard.fallbackDelay)
 
         /// The maximum number of attempts per request; nil for no limit. Used by `redlock-sim live`, whose scenarios

@@ -5,7 +5,7 @@
 
 extension Redlock.Event.Kind {
     /// The request is queued at `position`. Reported when the request has to wait behind other requests
-    /// of this process. Also reported whenever its position changes in the queue on the nodes, which all
+    /// of this process. Also reported whenever an attempt finds another position in the queue on the nodes, which all
     /// processes share.
     package static let queued = Self(rawValue: "queued")
     /// An attempt began: all nodes are being asked. `attempt` is its number.

@@ -120,6 +120,7 @@ struct StoreQueueTests {
         try await Self.waitForQueue(of: 2, seenBy: clients[0])
         await lease.release()
         #expect(try await clients[0].tryAcquire("hot") == nil)
+        #expect(try await clients[0].status(of: "hot").state == .reserved)
         let leave = Command(
             .verb(.release()), key: Array("hot".utf8), ownerID: OwnerID(number: 2), entry: .init(order: order))
         #expect(try await Self.ask(leave, over: first) == .missing)

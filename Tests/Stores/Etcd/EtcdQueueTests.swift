@@ -151,7 +151,7 @@ struct EtcdQueueTests {
         wire.give(.verb(.acquire(milliseconds: 10_000, .contended)), 1)
         wire.pass(Wire.voteTime)
         guard case .refused(_, let remaining, _, _)? = wire.answers.first?.answer else { throw CancellationError() }
-        #expect(remaining == .seconds(isAnswered ? 3 : 11))
+        #expect(remaining == .seconds(isAnswered ? 2 : 10))
     }
 
     @Test("An extension gets a second transaction if a round trip takes a node timeout")

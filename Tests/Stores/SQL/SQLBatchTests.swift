@@ -18,6 +18,8 @@ struct SQLBatchTests {
     /// Results of statements: rows that were changed, or the values of a row.
     private static let changed = SQLResult(row: ["1"], changed: 1)
     private static let none = SQLResult()
+    /// The results of an acquire that has neither set the key, nor seen a holder or a waiter.
+    private static let raced = [none, none, SQLResult(row: ["0", nil])]
     private static func held(_ milliseconds: Int) -> SQLResult { SQLResult(row: ["0", "\(milliseconds)", "0"]) }
 
     /// The keys of each statement.
@@ -51,8 +53,24 @@ struct SQLBatchTests {
         let holders = ["62", "\(Self.ownerID)", "0", "61", "\(OwnerID(number: 8))", "0"]
         batch.recordSuccess([SQLResult(row: holders), SQLResult(row: ["0"], changed: 1)])
         #expect(Self.keys(batch) == ["a"], "only a second transaction asks why a key was refused")
-        batch.recordSuccess([Self.none, Self.held(5)])
+        batch.recordSuccess([Self.none, Self.held(5), Self.none])
         #expect(batch.result == [.granted, .released, .refused()], "in the order of the commands")
+    }
+
+    @Test("Renewals of queue entries share one statement, and each gets its own answer")
+    func places() {
+        let entry = WaitQueue.Entry(order: WaitQueue.Order(arrival: .seconds(1)), milliseconds: 2_500)
+        let places = ["a", "b", "c"].map { SQLPlace([UInt8]($0.utf8), entry: entry) }
+        var batch = SQLBatch(
+            places.map {
+                SQLCommandPlan(Command(.keepPlace, key: $0.key, ownerID: .anonymous, entry: entry), of: .mariaDB)
+            })
+        #expect(batch.statements == [.places(places, renewing: true)])
+        let holder = OwnerID(number: 7)
+        let held: [String?] = places[..<2].flatMap { [$0.key.hexadecimal, holder.description, nil] }
+        let queued: [String?] = places[1...].flatMap { [$0.queue.hexadecimal, "1", entry.order.description] }
+        batch.recordSuccess([SQLResult(row: held + queued)])
+        #expect(batch.result == [.missing, .refused(owner: holder), .missing])
     }
 
     @Test("No statement is joined across another one")
@@ -131,13 +149,13 @@ struct SQLBatchTests {
     @Test("An acquire that races with another client is retried, and then reports the key as held for 5 ms")
     func undecided() {
         var batch = SQLBatch(["a", "b"].map { Self.plan(.verb(.acquire(milliseconds: 9, .contended)), $0) })
-        batch.recordSuccess([Self.none, Self.none, Self.changed, Self.none])
+        batch.recordSuccess(Self.raced + [Self.changed, Self.none, Self.none])
         for _ in 1...2 {
             #expect(Self.keys(batch) == ["a"])
-            batch.recordSuccess([Self.none, Self.none])
+            batch.recordSuccess(Self.raced)
         }
         #expect(Self.keys(batch) == ["a"])
-        batch.recordSuccess([Self.none, Self.none])
+        batch.recordSuccess(Self.raced)
         #expect(batch.result == [.refused(milliseconds: 5), .granted])
     }
 
@@ -146,7 +164,7 @@ struct SQLBatchTests {
         var batch = SQLBatch([
             Self.plan(.verb(.acquire(milliseconds: 9, .contended)), "a"), Self.plan(.verb(.release()), "a"),
         ])
-        batch.recordSuccess([Self.none, Self.none, Self.none])
+        batch.recordSuccess(Self.raced + [Self.none])
         #expect(batch.result == [.refused(milliseconds: 5), .missing])
     }
 }

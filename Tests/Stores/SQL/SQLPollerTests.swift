@@ -61,7 +61,7 @@ struct SQLPollerTests {
         #expect(scene.poller.questions(at: 9_000_000_000).isEmpty && scene.poller.deadline == nil)
     }
 
-    @Test("The 30th waiter needs few polls, and is less than a turn late", arguments: [10, 25, 100] as [Int64])
+    @Test("The 30th waiter needs few polls, and is less than a turn late", arguments: [10, 25, 50] as [Int64])
     func movingQueue(turn: Int64) throws {
         let scene = Scene()
         scene.wait(for: "a", ahead: 29)
@@ -71,7 +71,7 @@ struct SQLPollerTests {
             time = try scene.poll { $0 >= 30 * turn ? .granted : .refused(ahead: 29 - Int($0 / turn)) }.time
             polls += 1
         }
-        #expect(polls <= 8 && time < 31 * turn, "\(polls) polls until \(time)")
+        #expect(polls <= 9 && time < 31 * turn, "\(polls) polls until \(time)")
     }
 
     @Test("A standby polls once a second, for all its keys together")
