@@ -50,6 +50,7 @@ package final class PostgreSQLServer: LocalSQLServer {
     }
 
     package static let programs = ["postgres", "initdb", "psql"].map(program)
+    package static let client = program("psql")
 
     /// Prefers a server in PATH to Debian's, which is not there.
     private static func program(_ name: String) -> String {

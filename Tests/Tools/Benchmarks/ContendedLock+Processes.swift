@@ -1,6 +1,4 @@
-import Dispatch
 import Redlock
-import RedlockHost
 import RedlockPlatform
 import RedlockServers
 
@@ -12,25 +10,25 @@ extension ContendedLock {
     static let contenderCommand = "bench-contender"
 
     func inProcesses() async throws -> Outcome {
-        var children: [Child] = []
+        var children: [Coprocess] = []
         defer { for child in children { child.end() } }
         let orders = ([resource] + nodes).joined(separator: "\n") + "\n\n"
         for _ in 0..<contenders {
-            let child = try Child()
+            let child = try Coprocess(["/proc/self/exe", Self.contenderCommand])
             children.append(child)
-            try child.write(orders)
+            try child.socket.write(orders)
         }
         let started = children
         return try await withTaskCancellationHandler {
-            for child in started where try await child.line() != "ready" {
+            for child in started where await child.socket.line() != "ready" {
                 throw BenchError("a contender did not start")
             }
             return try await measure { end in
-                for child in started { try child.write("\(end)\n") }
+                for child in started { try child.socket.write("\(end)\n") }
                 var holdings: [Holding] = []
                 var commands = 0
                 for (contender, child) in started.enumerated() {
-                    while let line = try await child.line(), line != "done" {
+                    while let line = await child.socket.line(), line != "done" {
                         let numbers = line.split(separator: " ").compactMap { Int64($0) }
                         if line.hasPrefix("commands "), let count = numbers.first {
                             commands += Int(count)
@@ -78,56 +76,5 @@ extension ContendedLock {
         _ = unsafe [UInt8]((line + "\n").utf8).withUnsafeBytes {
             unsafe RedlockPlatform.write(STDOUT_FILENO, $0.baseAddress, $0.count)
         }
-    }
-}
-
-/// The process of a contender, and the connection to it.
-private final class Child: Sendable {
-    private let process: ChildProcess
-    private let socket: Int32
-    private let queue = DispatchQueue(label: "redlock-bench.contender")
-
-    init() throws {
-        let (childEnd, ownEnd) = try socketPair()
-        defer { close(childEnd) }
-        process = try ChildProcess(
-            ["/proc/self/exe", ContendedLock.contenderCommand], input: childEnd, output: childEnd, errors: STDERR_FILENO
-        )
-        socket = ownEnd
-    }
-
-    func write(_ text: String) throws(BenchError) {
-        let count = unsafe [UInt8](text.utf8).withUnsafeBytes {
-            unsafe send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
-        }
-        guard count == text.utf8.count else { throw BenchError("a contender's process ended at once") }
-    }
-
-    /// The next line; nil at the end.
-    func line() async throws(BenchError) -> String? {
-        await withCheckedContinuation { continuation in
-            queue.async { [socket] in
-                var bytes: [UInt8] = []
-                var byte: UInt8 = 0
-                while unsafe recv(socket, &byte, 1, 0) == 1 {
-                    guard byte != 0x0a else {
-                        return continuation.resume(returning: String(decoding: bytes, as: UTF8.self))
-                    }
-                    bytes.append(byte)
-                }
-                continuation.resume(returning: nil)
-            }
-        }
-    }
-
-    /// Ends the reading by killing the process, and thereby ends the wait.
-    func interrupt() {
-        process.signal(SIGKILL)
-    }
-
-    func end() {
-        process.signal(SIGKILL)
-        process.wait()
-        close(socket)
     }
 }

@@ -23,6 +23,15 @@ enum BenchStore: String, CaseIterable, Sendable {
         /// MariaDB, and calls on etcd.
         let requests: () throws -> Double?
         let stop: () -> Void
+        /// Reads the count of round trips on the open connections; nil if ``requests`` counts round trips already.
+        var roundTrips: (() throws -> Double?)?
+        var ownLock: Lock?
+    }
+
+    /// An implementation of a lock, for ``BusyName``.
+    struct Lock {
+        let name: String
+        let connect: () throws -> any LockClient
     }
 
     /// Starts an empty server.
@@ -39,34 +48,45 @@ enum BenchStore: String, CaseIterable, Sendable {
         #if PostgreSQL
         case .postgreSQL:
             let server = try PostgreSQLServer.started()
-            return Server(url: server.url, port: server.port) {
-                Double(try server.administrate("SELECT sum(idx_scan) FROM pg_stat_user_tables"))
-            } stop: {
-                server.kill()
-            }
+            return Server(
+                url: server.url, port: server.port,
+                requests: { Double(try server.administrate("SELECT sum(idx_scan) FROM pg_stat_user_tables")) },
+                stop: server.kill, roundTrips: { try Self.segmentsReceived(on: server.port) },
+                ownLock: Lock(name: "pg_advisory_lock") { try SQLLockClient(of: server) })
         #endif
         #if MySQL
         case .mariaDB:
             let server = try MySQLServer.started(.mariaDB)
-            return Server(url: server.url, port: server.port) {
-                let query =
-                    "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'QUESTIONS'"
-                return Double(try server.administrate(query))
-            } stop: {
-                server.kill()
-            }
+            let query = "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'QUESTIONS'"
+            return Server(
+                url: server.url, port: server.port, requests: { Double(try server.administrate(query)) },
+                stop: server.kill, roundTrips: { try Self.segmentsReceived(on: server.port) },
+                ownLock: Lock(name: "GET_LOCK") { try SQLLockClient(of: server) })
         #endif
         #if Etcd
         case .etcd:
             let server = try EtcdServer.started()
-            return Server(url: server.url, port: server.port) {
-                try ChildProcess.run(["curl", "--silent", "http://\(server.name)/metrics"]).lines
-                    .filter { $0.hasPrefix("grpc_server_started_total") }
-                    .compactMap { $0.split(separator: " ").last.flatMap { Double($0) } }.reduce(0, +)
-            } stop: {
-                server.kill()
-            }
+            return Server(
+                url: server.url, port: server.port, requests: { try Self.callsStarted(on: server.port) },
+                stop: server.kill, ownLock: Lock(name: "/v3/lock/lock") { try EtcdLockClient(of: server) })
         #endif
         }
+    }
+
+    private static func callsStarted(on port: UInt16) throws -> Double {
+        try ChildProcess.run(["curl", "--silent", "http://127.0.0.1:\(port)/metrics"]).lines
+            .filter { $0.hasPrefix("grpc_server_started_total") }
+            .compactMap { $0.split(separator: " ").last.flatMap { Double($0) } }.reduce(0, +)
+    }
+
+    /// The kernel's count of TCP segments with data that the server's open connections have received. On loopback, a
+    /// request is one segment.
+    ///
+    /// The SQL servers have no such count. MariaDB counts each statement of a request, and PostgreSQL counts a
+    /// transaction for each listener that a notification wakes.
+    private static func segmentsReceived(on port: UInt16) throws -> Double {
+        try ChildProcess.run(["ss", "--tcp", "--info", "--numeric", "sport = :\(port)"]).text
+            .split(whereSeparator: \.isWhitespace).filter { $0.hasPrefix("data_segs_in:") }
+            .compactMap { $0.split(separator: ":").last.flatMap { Double($0) } }.reduce(0, +)
     }
 }

@@ -54,6 +54,12 @@ extension Feature {
                 name: "waiting-processes", store: store, size: 3, script: repeated("\(run) & :") + "; wait",
                 floor: ("one-after-another", repeated(run)))
         }
+        + BenchStore.allCases.map { store in
+            let leader = load(.candidates)
+            return Feature(
+                name: "leader and standby", store: store, size: 50, script: "\(leader) & \(leader); wait $!",
+                floor: ("leader alone", leader))
+        }
 
     private static let foreignKeys = """
         redis-cli -p $PORT eval "for i = 1, $N do redis.call('SET', 'cache:' .. i, 'text') end" 0; $LOAD minimum-hold 10

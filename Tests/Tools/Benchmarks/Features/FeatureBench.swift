@@ -1,6 +1,7 @@
 import RedlockCommandSupport
 
-/// `redlock-bench features`: measures each ``Feature`` at its usual size and at ten times that, beside its floor.
+/// `redlock-bench features`: measures each ``Feature`` at its usual size and at ten times that, beside its floor. Then
+/// it measures each ``BusyName``.
 enum FeatureBench {
     static let subcommand = Subcommand(
         "features", operands: "[TEXT...]", summary: "measures how the cost of each feature grows",
@@ -10,20 +11,9 @@ enum FeatureBench {
             `redlock` and `redlock-sim` in its own folder, and starts its own servers.
             """,
         run: { arguments in
-            let texts = try arguments.words(atMost: .max)
-            let features = Feature.all.filter { feature in
-                texts.isEmpty || texts.contains { feature.title.contains($0) }
-            }
-            guard !features.isEmpty else { throw UsageError("no feature has such a name") }
-            var rows: [[String]] = []
-            for feature in features {
-                do { rows.append(try row(of: feature, size: arguments.has("quick") ? 1 : feature.size)) } catch {
-                    Console.complain("redlock-bench: \(error)")
-                }
-            }
-            Console.endProgress()
-            Console.say(([legend, ""] + Columns.aligned([columns] + rows)).joined(separator: "\n"))
-            return rows.count == features.count ? 0 : 69
+            let (texts, isQuick) = (try arguments.words(atMost: .max), arguments.has("quick"))
+            // Run on the threads of the pool, as the callers of a busy name do.
+            return try await Task.detached { try await run(matching: texts, isQuick: isQuick) }.value
         })
 
     private static let factor = 10
@@ -33,8 +23,37 @@ enum FeatureBench {
         "seconds", "CPU", "requests",
     ]
 
+    private static func run(matching texts: [String], isQuick: Bool) async throws -> Int32 {
+        func isChosen(_ title: String) -> Bool { texts.isEmpty || texts.contains { title.contains($0) } }
+        let features = Feature.all.filter { isChosen($0.title) }
+        let busyNames = BusyName.all.filter { isChosen($0.title) }
+        guard !features.isEmpty || !busyNames.isEmpty else { throw UsageError("no feature has such a name") }
+        var status: Int32 = 0
+        func measure(_ title: String, _ rows: () async throws -> [[String]]) async -> [[String]] {
+            Console.progress(title)
+            do { return try await rows() } catch {
+                Console.complain("redlock-bench: \(error)")
+                status = 69
+                return []
+            }
+        }
+        var (rows, busyRows): ([[String]], [[String]]) = ([], [])
+        for feature in features {
+            rows += await measure(feature.title) { [try row(of: feature, size: isQuick ? 1 : feature.size)] }
+        }
+        for name in busyNames {
+            busyRows += await measure(name.title) { try await name.rows(measuringFor: .seconds(isQuick ? 1 : 10)) }
+        }
+        Console.endProgress()
+        let tables = [(legend, columns, rows), (BusyName.legend, BusyName.columns, busyRows)].compactMap {
+            legend, columns, rows in
+            rows.isEmpty ? nil : ([legend, ""] + Columns.aligned([columns] + rows)).joined(separator: "\n")
+        }
+        Console.say(tables.joined(separator: "\n\n"))
+        return status
+    }
+
     private static func row(of feature: Feature, size: Int) throws -> [String] {
-        Console.progress(feature.title)
         let usual = try FeatureCost.measure(feature, size: size).own
         let (large, floor) = try FeatureCost.measure(feature, size: size * factor)
         func cells(_ figure: (FeatureCost) -> Double?, digits: Int) -> [String] {

@@ -16,6 +16,8 @@ enum Workload: String, CaseIterable, Sendable {
     case held
     case heldReaders = "held-readers"
     case heldSeveralNames = "held-several-names"
+    /// So many names, for each of which the process leads or stands by, for up to 5 s.
+    case candidates
     // So many requests for one name.
     case oneAfterAnother = "one-after-another"
     case waitingTasks = "waiting-tasks"
@@ -60,6 +62,10 @@ enum Workload: String, CaseIterable, Sendable {
             case .clockAlone, .clockUnderLock, .clockUnderSchedule:
                 try await advance(clock, by: .seconds(60 * size), beside: redlock)
             case .oneAfterAnother: try await use(names, of: redlock, callers: 1)
+            case .candidates:
+                let time = min(.milliseconds(100 * size), Duration.seconds(5))
+                try await redlock.withWaitsEnding(
+                    when: { try await Task.sleep(for: time) }, { try await use(names, of: redlock, callers: size) })
             case .held, .heldReaders, .heldSeveralNames, .waitingTasks, .waitingForSeveralNames:
                 try await use(names, of: redlock, callers: size)
             default: try await use(names, of: redlock, callers: Self.callers)
@@ -93,6 +99,7 @@ enum Workload: String, CaseIterable, Sendable {
         case .once: _ = try await redlock.once(name, run: "first", waitingUpTo: wait) { _ in }
         case .leaders:
             do { try await redlock.lead(name) { _ in throw CancellationError() } } catch is CancellationError {}
+        case .candidates: try await redlock.lead(name) { _ in try await Task.sleep(for: wait) }
         case .held: try await redlock.withLock(name, ttl: ttl, waitingUpTo: wait) { try await work($0) }
         case .heldReaders: try await redlock.withLock(name, .shared, ttl: ttl, waitingUpTo: wait) { try await work($0) }
         case .heldSeveralNames:
