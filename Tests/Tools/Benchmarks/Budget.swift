@@ -9,7 +9,7 @@ import RedlockServers
 /// The counts are those of a release build with default settings. .ci/checks/budget preloads the library that counts.
 enum Budget {
     static let subcommand = Subcommand(
-        "budget", summary: "checks the allocations of a cycle, and the heap bytes of a lease",
+        "budget", summary: "checks the allocations of a cycle, and the heap bytes of a lease and a job",
         run: { _ in
             try await Task.detached { try await isKept() }.value ? 0 : 1
         })
@@ -25,14 +25,15 @@ enum Budget {
 
     /// Each limit of allocations is less than one above what the library needs, so a single new one fails. The bytes of
     /// a lease differ by up to 30 between runs, so their limits are about 40 above the median.
-    private static let limits: [(nodes: Int, plain: Double, withLock: Double, leaseBytes: Double)] = [
-        (1, 29.5, 43.5, 1_195), (5, 77.5, 91.5, 1_215),
+    private static let limits: [(nodes: Int, plain: Double, withLock: Double, leaseBytes: Double, jobBytes: Double)] = [
+        (1, 29.5, 43.5, 1_195, 30_000), (5, 77.5, 91.5, 1_215, 30_000),
     ]
 
     private static let cycles = 200
     private static let rounds = 15
     /// The tables double as they grow, and are nearly full at this size.
     private static let leases = 16_000
+    private static let jobs = 1_000
 
     private static func isKept() async throws -> Bool {
         var rows: [(name: String, measured: Double, limit: Double)] = []
@@ -54,6 +55,7 @@ enum Budget {
                     ("allocations of acquire and release", plain, limit.plain),
                     ("allocations of withLock", scoped, limit.withLock),
                     ("heap bytes of a held lease", bytes / Double(leases), limit.leaseBytes),
+                    ("heap bytes of a running job", try await bytesOfRunningJob(in: redlock), limit.jobBytes),
                 ].map { ("nodes \(limit.nodes): \($0)", $1, $2) }
             }
         }
@@ -65,6 +67,27 @@ enum Budget {
         }
         Console.say(Columns.aligned([["", "measured", "limit", ""]] + table).joined(separator: "\n"))
         return rows.allSatisfy { $0.measured <= $0.limit }
+    }
+
+    /// Most of these bytes are the frames of async functions, which a task keeps until it ends.
+    private static func bytesOfRunningJob(in redlock: Redlock) async throws -> Double {
+        let before = try counter("redlock_heap_bytes")
+        return try await withThrowingTaskGroup(of: Void.self) { group in
+            // The jobs start one after the other, so that no burst enlarges the client's buffers.
+            for job in 0..<jobs {
+                let (starts, started) = AsyncStream<Void>.makeStream()
+                group.addTask {
+                    defer { started.finish() }
+                    try await redlock.once("job:\(job)", run: "first", waitingUpTo: LibraryLoad.wait) { _ in
+                        started.yield()
+                        try await Task.sleep(for: .seconds(3_600))
+                    }
+                }
+                guard await starts.contains(where: { true }) else { throw BenchError("a job did not start") }
+            }
+            defer { group.cancelAll() }
+            return (try counter("redlock_heap_bytes") - before) / Double(jobs)
+        }
     }
 
     /// One caller acquires and releases on one node.

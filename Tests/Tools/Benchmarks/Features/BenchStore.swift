@@ -25,6 +25,8 @@ enum BenchStore: String, CaseIterable, Sendable {
         let stop: () -> Void
         /// Reads the count of round trips on the open connections; nil if ``requests`` counts round trips already.
         var roundTrips: (() throws -> Double?)?
+        /// Reads the server's processor time in seconds. Only etcd has this, because its calls differ most in cost.
+        var cpuSeconds: (() throws -> Double)?
         var ownLock: Lock?
     }
 
@@ -67,15 +69,18 @@ enum BenchStore: String, CaseIterable, Sendable {
         case .etcd:
             let server = try EtcdServer.started()
             return Server(
-                url: server.url, port: server.port, requests: { try Self.callsStarted(on: server.port) },
-                stop: server.kill, ownLock: Lock(name: "/v3/lock/lock") { try EtcdLockClient(of: server) })
+                url: server.url, port: server.port,
+                requests: { try Self.metric("grpc_server_started_total", on: server.port) }, stop: server.kill,
+                cpuSeconds: { try Self.metric("process_cpu_seconds_total", on: server.port) },
+                ownLock: Lock(name: "/v3/lock/lock") { try EtcdLockClient(of: server) })
         #endif
         }
     }
 
-    private static func callsStarted(on port: UInt16) throws -> Double {
+    /// One of etcd's metrics, summed over its labels.
+    private static func metric(_ name: String, on port: UInt16) throws -> Double {
         try ChildProcess.run(["curl", "--silent", "http://127.0.0.1:\(port)/metrics"]).lines
-            .filter { $0.hasPrefix("grpc_server_started_total") }
+            .filter { $0.hasPrefix(name) }
             .compactMap { $0.split(separator: " ").last.flatMap { Double($0) } }.reduce(0, +)
     }
 

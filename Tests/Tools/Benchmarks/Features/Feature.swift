@@ -21,7 +21,7 @@ struct Feature: Sendable {
 }
 
 extension Feature {
-    static let all = locks + waiting + subcommands + stores + testing + simulator
+    static let all = locks + waiting + subcommands + stores + testing + simulator + [overloadedSimulation]
 
     private static func load(_ workload: Workload) -> String { "$LOAD \(workload.rawValue) $N" }
     private static func repeated(_ script: String) -> String { "for i in $(seq $N); do \(script); done" }
@@ -35,13 +35,18 @@ extension Feature {
     private static let pipelinedWrites: String =
         "redis-benchmark -p $PORT -q -c 1 -P 64 -n $(((2 * N + 63) / 64 * 64)) SET key value"
 
-    private static let locks =
+    private static let locks: [Feature] =
         [Feature(name: "exclusive", size: 5_000, script: load(.exclusive), floor: ("redis-benchmark", pipelinedWrites))]
+        + [
+            Feature(
+                name: "withLock", size: 5_000, script: load(.exclusive),
+                floor: (Workload.acquireAndRelease.rawValue, load(.acquireAndRelease)))
+        ]
         + [.fenced, .readers, .permits, .severalNames, .minimumHold, .events].map {
             library($0, size: 5_000, beside: .exclusive)
         }
         + [.once, .leaders].map { library($0, size: 1_000, beside: .exclusive) }
-        + [.heldReaders, .heldSeveralNames].map { library($0, size: 1_000, beside: .held) }
+        + [.heldReaders, .heldSeveralNames, .schedules].map { library($0, size: 1_000, beside: .held) }
 
     private static let waiting =
         [
@@ -128,4 +133,11 @@ extension Feature {
             name: "sim \(name)", size: 3, script: "$SIM \(words) \(options) || [ $? = 1 ]",
             floor: ("sim run", "$SIM run \(options)"))
     }
+
+    /// The name serves five requests in a second, so the queue grows during the whole run.
+    private static let overloadedSimulation: Feature = {
+        let run = "$SIM run --rate $N/s --work 200ms --wait 1m --duration 1m"
+        return Feature(
+            name: "sim run, overloaded name", size: 10, script: run + " --locks 1", floor: ("1000 names", run))
+    }()
 }

@@ -19,8 +19,9 @@ enum FeatureBench {
     private static let factor = 10
     private static let legend = "the figures are those of the larger size; growth: divided by those of the usual size"
     private static let columns = [
-        "feature", "sizes", "seconds", "growth", "CPU", "growth", "MB", "growth", "requests", "growth", "floor",
-        "seconds", "CPU", "requests",
+        "feature", "sizes", "seconds", "growth", "CPU", "growth", "MB", "growth", "requests", "growth", "server CPU",
+        "floor",
+        "seconds", "CPU", "requests", "server CPU",
     ]
 
     private static func run(matching texts: [String], isQuick: Bool) async throws -> Int32 {
@@ -65,8 +66,9 @@ enum FeatureBench {
             cells(\.requests, digits: 0),
         ]
         return [feature.title, "\(size), \(size * factor)"] + own.joined() + [
-            feature.floor.name, BenchReport.text(floor.seconds), BenchReport.text(floor.cpuSeconds),
-            BenchReport.text(floor.requests ?? .nan, 0),
+            BenchReport.text(large.serverCPUSeconds ?? .nan), feature.floor.name, BenchReport.text(floor.seconds),
+            BenchReport.text(floor.cpuSeconds),
+            BenchReport.text(floor.requests ?? .nan, 0), BenchReport.text(floor.serverCPUSeconds ?? .nan),
         ]
     }
 }

@@ -11,6 +11,7 @@ struct FeatureCost: Sendable {
     /// The peak memory of the script's largest process.
     let megabytes: Double
     var requests: Double?
+    var serverCPUSeconds: Double?
 }
 
 extension FeatureCost {
@@ -43,13 +44,17 @@ extension FeatureCost {
         ]
         func run(_ script: String) throws -> FeatureCost {
             let before = try server.requests()
+            let cpuBefore = try server.cpuSeconds?()
             let outcome = try ChildProcess.run(["env"] + variables + [executablePath, subcommand.name, script])
             let figures = outcome.lines.last?.split(separator: " ").compactMap { Double($0) } ?? []
             guard outcome.status == .exited(0), figures.count == 3 else {
                 throw BenchError("\(feature.title) has failed at size \(size): \(script)\n\(outcome.text)")
             }
             let requests = try before.flatMap { before in try server.requests().map { $0 - before } }
-            return FeatureCost(seconds: figures[0], cpuSeconds: figures[1], megabytes: figures[2], requests: requests)
+            let serverCPU = try cpuBefore.flatMap { before in try server.cpuSeconds.map { try $0() - before } }
+            return FeatureCost(
+                seconds: figures[0], cpuSeconds: figures[1], megabytes: figures[2], requests: requests,
+                serverCPUSeconds: serverCPU)
         }
         _ = try run("$REDLOCK init --never-used; $REDLOCK init --never-used --node $OTHER; " + feature.preparation)
         let floor = try run(feature.floor.script)

@@ -7,6 +7,7 @@ import RedlockTesting
 enum Workload: String, CaseIterable, Sendable {
     // So many locks, jobs or terms, of 64 callers.
     case exclusive, fenced, readers, permits, once, leaders
+    case acquireAndRelease = "acquire-and-release"
     case severalNames = "several-names"
     case minimumHold = "minimum-hold"
     /// Exclusive locks, while a task reads the events as a log at the level `info` does.
@@ -16,8 +17,8 @@ enum Workload: String, CaseIterable, Sendable {
     case held
     case heldReaders = "held-readers"
     case heldSeveralNames = "held-several-names"
-    /// So many names, for each of which the process leads or stands by, for up to 5 s.
-    case candidates
+    // So many names, for up to 5 s. The process leads or stands by for each, or follows its schedule.
+    case candidates, schedules
     // So many requests for one name.
     case oneAfterAnother = "one-after-another"
     case waitingTasks = "waiting-tasks"
@@ -62,7 +63,7 @@ enum Workload: String, CaseIterable, Sendable {
             case .clockAlone, .clockUnderLock, .clockUnderSchedule:
                 try await advance(clock, by: .seconds(60 * size), beside: redlock)
             case .oneAfterAnother: try await use(names, of: redlock, callers: 1)
-            case .candidates:
+            case .candidates, .schedules:
                 let time = min(.milliseconds(100 * size), Duration.seconds(5))
                 try await redlock.withWaitsEnding(
                     when: { try await Task.sleep(for: time) }, { try await use(names, of: redlock, callers: size) })
@@ -90,6 +91,7 @@ enum Workload: String, CaseIterable, Sendable {
         let ttl = Duration.seconds(3)
         let work: (Lease) async throws -> Void = { _ in try await Task.sleep(for: ttl + .milliseconds(500)) }
         switch self {
+        case .acquireAndRelease: try await redlock.acquire(name, waitingUpTo: wait).release()
         case .fenced: try await redlock.withLock(name, .fenced, waitingUpTo: wait) { _ in }
         case .readers: try await redlock.withLock("catalog", .shared, waitingUpTo: wait) { _ in }
         case .permits: try await redlock.withLock("pool", .permit(of: Self.callers), waitingUpTo: wait) { _ in }
@@ -100,6 +102,7 @@ enum Workload: String, CaseIterable, Sendable {
         case .leaders:
             do { try await redlock.lead(name) { _ in throw CancellationError() } } catch is CancellationError {}
         case .candidates: try await redlock.lead(name) { _ in try await Task.sleep(for: wait) }
+        case .schedules: try await redlock.runOnSchedule(name, .every(.seconds(3_600))) { _ in }
         case .held: try await redlock.withLock(name, ttl: ttl, waitingUpTo: wait) { try await work($0) }
         case .heldReaders: try await redlock.withLock(name, .shared, ttl: ttl, waitingUpTo: wait) { try await work($0) }
         case .heldSeveralNames:
