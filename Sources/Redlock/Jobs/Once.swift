@@ -118,24 +118,22 @@ extension Redlock {
     func work<Held, Value>(
         on attempt: RunAttempt, as holder: JobHolder<Held>, timeLimit: Duration?, isolation: isolated (any Actor)?,
         _ body: (JobRun<Held>) async throws -> Value
-    ) async -> (outcome: RunAttempt.Outcome, result: Result<Value, any Error>) {
+    ) async -> (outcome: RunAttempt.Outcome, result: Result<Value?, any Error>) {
         let lease = holder.lease
         let run = JobRun(
             name: attempt.run.name, dueTime: ScheduledRun(attempt.run).dueTime, attempt: attempt.number, lease: lease)
         let timer = timeLimit.map(lease.stop(after:))
-        var hasReturned = false
+        var value: Value?
         let ended = await execute(under: lease, isolation: isolation) {
-            let value = try await body(run)
-            hasReturned = true
+            value = try await body(run)
             // If the task is cancelled or the lease is invalid, the body may have returned early, with its work
             // unfinished. Throw in both cases, so that the attempt is not recorded as a success.
             try Task.checkCancellation()
             guard lease.isValid else { throw lease.endedEarly }
-            return value
         }
         if let timer { lease.driver.post(.cancelSleep(timer)) }
-        let bodyResult = hasReturned ? .success(()) : ended?.map { _ in }
-        var result = ended ?? .failure(lease.endedEarly)
+        let bodyResult = value == nil ? ended : .success(())
+        var result: Result<Value?, any Error> = ended?.map { value } ?? .failure(lease.endedEarly)
         var outcome = RunAttempt.Outcome.succeeded
         var errorText: String?
         if case .failure(let error) = result {

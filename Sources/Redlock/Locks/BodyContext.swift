@@ -5,14 +5,6 @@ internal import RedlockCore
 /// The body has a task of its own, so that a loss can cancel it without cancelling its caller. A new task does not hold
 /// its creator's leases, and does not inherit its executor preference, so this type carries both over.
 struct BodyContext: Sendable {
-    /// A wrapper that lets a body's task return a value that is not `Sendable`.
-    ///
-    /// This is safe, because the value has a single reader, which has the same isolation as the task and reads the
-    /// value only after the task has finished.
-    struct Returned<Value>: @unchecked Sendable {
-        let value: Value
-    }
-
     private let lease: Lease
     private let held: [Lease]
     private let executor: (any TaskExecutor)?
@@ -24,26 +16,27 @@ struct BodyContext: Sendable {
         executor = preferredExecutor()
     }
 
-    /// Runs `body` in the current task. Returns nil if the lease is already invalid.
-    func run<Value>(_ body: () async throws -> Value, isolation: isolated (any Actor)?) async throws -> Returned<Value>?
-    {
-        guard await lease.isValidAfterCheck() else { return nil }
+    /// Runs `body` in the current task. Returns false instead if the lease is already invalid.
+    func run(_ body: () async throws -> Void, isolation: isolated (any Actor)?) async throws -> Bool {
+        guard await lease.isValidAfterCheck() else { return false }
         defer { lease.state.withLock { $0.hasBodyEnded = true } }
-        let value = try await HeldLeases.holding(held, isolation: isolation) {
+        try await HeldLeases.holding(held, isolation: isolation) {
             try await withTaskCancellationHandler {
-                try await onExecutor(body, isolation: isolation)
+                if executor == nil, WaitScope.current == nil {
+                    try await body()
+                } else {
+                    try await onExecutor(body, isolation: isolation)
+                }
             } onCancel: {
                 lease.warnUnlessBodyStops()
             }
         }
-        return Returned(value: value)
+        return true
     }
 
     /// Runs `body` with the caller's executor preference, but outside the caller's ``WaitScope``. Otherwise, ending
     /// that scope would interrupt the body's waits for other locks.
-    private func onExecutor<Value>(_ body: () async throws -> Value, isolation: isolated (any Actor)?) async throws
-        -> Value
-    {
+    private func onExecutor(_ body: () async throws -> Void, isolation: isolated (any Actor)?) async throws {
         try await WaitScope.$current.withValue(nil) {
             try await withTaskExecutorPreference(executor, isolation: isolation) {
                 // Capture `isolation`, or this closure and `body` would run off the caller's actor.

@@ -35,16 +35,16 @@ struct HeldLeases: Sendable {
     }
 
     /// Runs `body` in the current task, and records that this task holds `leases` meanwhile.
-    static func holding<Value>(
-        _ leases: [Lease], isolation: isolated (any Actor)?, _ body: () async throws -> Value
-    ) async throws -> Value {
+    static func holding(_ leases: [Lease], isolation: isolated (any Actor)?, _ body: () async throws -> Void)
+        async throws
+    {
         let held = HeldLeases(task: Locked(currentTask), leases: leases, enclosing: ofEnclosingBodies)
         defer { held.task.withLock { $0 = nil } }
-        return try await $inherited.withValue(held) {
+        try await $inherited.withValue(held) {
             // Capture `isolation`, or this closure and `body` would run off the caller's actor. The compiler does
             // not warn about that.
             _ = isolation
-            return try await body()
+            try await body()
         }
     }
 }

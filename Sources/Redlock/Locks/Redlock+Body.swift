@@ -16,37 +16,43 @@ extension Redlock {
         _ body: (Held) async throws -> Value, under lease: Held, kind: LockKind<Held>,
         isolation: isolated (any Actor)?
     ) async throws -> Value? {
+        var value: Value?
         let result = await execute(under: lease, isolation: isolation) {
             if kind.hasMinimumHold { try Task.checkCancellation() }
             lease.beginWork(kind)
-            return try await body(lease)
+            value = try await body(lease)
         }
         guard let result else { return nil }
         do { try await lease.releaseAfterWork() } catch { throw error.replacing(result) }
-        return try result.mapError { (lease.loss ?? $0 as? RedlockError)?.replacing(result) ?? $0 }.get()
+        if case .failure(let error) = result {
+            throw (lease.loss ?? error as? RedlockError)?.replacing(result) ?? error
+        }
+        return value
     }
 
     /// Runs `body` in a new task, which is cancelled if the lease is lost or the caller is cancelled.
     ///
-    /// - Returns: The result of `body`; nil if the lease became invalid before `body` could start.
-    func execute<Value>(under lease: Lease, isolation: isolated (any Actor)?, _ body: () async throws -> Value) async
-        -> Result<Value, any Error>?
+    /// A task cannot return a value that is not `Sendable`, so `body` stores its value in a variable of the caller.
+    ///
+    /// - Returns: How `body` ended; nil if the lease became invalid before `body` could start.
+    func execute(under lease: Lease, isolation: isolated (any Actor)?, _ body: () async throws -> Void) async
+        -> Result<Void, any Error>?
     {
         let context = BodyContext(adding: lease)
         return await withoutActuallyEscaping(body) { body in
             // `onLoss` also reports a loss that happened earlier, so the body is cancelled whenever the loss occurs.
-            let work = driver.time.atOneInstant {
+            let (work, handler) = driver.time.atOneInstant {
                 // The new task runs on the caller's actor, because the closure captures `isolation`.
                 let work = Task { try await context.run(body, isolation: isolation) }
-                lease.state.onLoss { [driver] in if $0 != nil { driver.time.cancel(work) } }
-                return work
+                return (work, lease.state.onLoss { [driver] in if $0 != nil { driver.time.cancel(work) } })
             }
+            defer { lease.state.removeLossHandler(handler) }
             let result = await withTaskCancellationHandler {
                 await work.result
             } onCancel: {
                 work.cancel()
             }
-            do { return try result.get().map { .success($0.value) } } catch { return .failure(error) }
+            do { return try result.get() ? .success(()) : nil } catch { return .failure(error) }
         }
     }
 }
@@ -55,7 +61,7 @@ extension Redlock.Lease {
     /// Releases the lock, and throws if the lease was lost. A client shutdown causes an error only if the lease has
     /// also expired.
     package func releaseAfterWork() async throws(RedlockError) {
-        let lapse = await lossOrLapse()
+        let lapse = isValid ? nil : await lossOrLapse()
         let hadExpired = isOver
         await sendRelease()
         // Read `loss` again, because the release may have found the key missing. Such a loss is thrown even during a

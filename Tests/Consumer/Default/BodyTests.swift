@@ -62,7 +62,7 @@ struct BodyTests {
 enum Call: CaseIterable {
     case withLock, withFencedLock, reentrant, ifAvailable, sharedIfAvailable
     case once, fencedOnce, schedule, fencedSchedule, lead
-    case withWaitsEnding, withClient, withClientInMemory, runUntil
+    case withWaitsEnding, lockInWaitScope, withClient, withClientInMemory, runUntil
 }
 
 private final class Invoice {
@@ -101,6 +101,10 @@ private final class Ledger {
         case .fencedSchedule: try await redlock.runOnSchedule("a", .cron("* * * * *"), .fenced) { _ in await add() }
         case .lead: try await redlock.lead("a") { _ in await add() }
         case .withWaitsEnding: try await redlock.withWaitsEnding(when: {}, { await add() })
+        case .lockInWaitScope:
+            try await redlock.withWaitsEnding(after: .seconds(60)) {
+                try await redlock.withLock("a", waitingUpTo: .zero) { _ in await add() }
+            }
         case .withClient: try await Redlock.withClient(nodes: ["redis://127.0.0.1:1"]) { _ in await add() }
         case .withClientInMemory: try await Redlock.withClient(nodes: InMemoryNodes(1)) { _ in await add() }
         case .runUntil: await redlock.run { await add() }
@@ -135,6 +139,10 @@ private actor Books {
             try await redlock.runOnSchedule("a", .cron("* * * * *"), .fenced) { _ in await ledger.add() }
         case .lead: try await redlock.lead("a") { _ in await ledger.add() }
         case .withWaitsEnding: try await redlock.withWaitsEnding(when: {}, { await ledger.add() })
+        case .lockInWaitScope:
+            try await redlock.withWaitsEnding(after: .seconds(60)) {
+                try await redlock.withLock("a", waitingUpTo: .zero) { _ in await ledger.add() }
+            }
         case .withClient: try await Redlock.withClient(nodes: ["redis://127.0.0.1:1"]) { _ in await ledger.add() }
         case .withClientInMemory: try await Redlock.withClient(nodes: InMemoryNodes(1)) { _ in await ledger.add() }
         case .runUntil: await redlock.run { await ledger.add() }
