@@ -1,6 +1,7 @@
 internal import RedlockCore
 internal import RedlockIO
 package import RedlockJobs
+internal import RedlockPlatform
 
 /// The holder of a job's lock. It reads and writes the job's record of attempts on the nodes, and reports each attempt
 /// as events. A `JobMachine` decides whether an attempt is due, and what to store.
@@ -9,7 +10,9 @@ package struct JobHolder<Held: Lease>: Sendable {
     private static var retryInterval: Nanoseconds { .milliseconds(200) }
 
     package let lease: Held
-    private var machine: JobMachine
+    /// The machine is on the heap because it is large. An async function reserves room for each copy of a holder that
+    /// it may make, and a task keeps that memory until it ends.
+    private let machine: Locked<JobMachine>
     private var clock: MonotonicClock { lease.driver.clock }
 
     /// Creates the holder for a job's lock that was just acquired. `now` is in milliseconds since 1970.
@@ -17,17 +20,18 @@ package struct JobHolder<Held: Lease>: Sendable {
         let redlock = lease.redlock
         let holder = RunAttempt.Holder(name: redlock.configuration.holder.identity.label, lease: lease.id)
         self.lease = lease
-        machine = JobMachine(request.rules, lock: request.key, holder: holder, quorum: redlock.majority, at: now)
+        machine = Locked(
+            JobMachine(request.rules, lock: request.key, holder: holder, quorum: redlock.majority, at: now))
     }
 
     /// Reads the job's record. If the job should run now, records that a new attempt has started.
     ///
     /// - Returns: The attempt, or the reason for not starting one; nil if the lease became invalid first.
     /// - Throws: `CancellationError`, or `unavailable` if no quorum could read and write the record within one TTL.
-    mutating func begin() async throws -> RunStart<Held>? {
+    func begin() async throws -> RunStart<Held>? {
         let deadline = clock.now() + lease.ttl
         while await lease.isValidAfterCheck() {
-            switch try await machine.isReading ? readNodes() : askNodes() {
+            switch try await machine.withLock({ $0.isReading }) ? readNodes() : askNodes() {
             case .work(let attempt):
                 reportFindings()
                 report(attempt)
@@ -56,10 +60,11 @@ package struct JobHolder<Held: Lease>: Sendable {
     ///   - onRetry: Called with the nodes' votes before each retry of the write.
     /// - Throws: Only if `outcome` is `.succeeded`: `notRecorded` if no quorum stored the success, or else `lost` if
     ///   the lock was lost.
-    package consuming func finish(
+    package func finish(
         _ outcome: RunAttempt.Outcome, errorText: String? = nil, onRetry: ([NodeVote]) -> Void = { _ in }
     ) async throws(RedlockError) {
-        let attempt = machine.finish(outcome, at: clock.wallMilliseconds)
+        let now = clock.wallMilliseconds
+        let attempt = machine.withLock { $0.finish(outcome, at: now) }
         let votes = await store(outcome, onRetry: onRetry)
         var failure: RedlockError?
         if outcome == .succeeded, let votes {
@@ -78,7 +83,7 @@ package struct JobHolder<Held: Lease>: Sendable {
     ///
     /// Only the write of `.succeeded` is retried, because a missing outcome already counts as a failed attempt.
     /// Retries continue for one TTL, and after that until the lease is invalid or the caller is asked to stop.
-    private mutating func store(_ outcome: RunAttempt.Outcome, onRetry: ([NodeVote]) -> Void) async -> [Vote]? {
+    private func store(_ outcome: RunAttempt.Outcome, onRetry: ([NodeVote]) -> Void) async -> [Vote]? {
         let earliestEnd = clock.now() + lease.ttl
         while case .retry(let votes) = await askNodes() {
             let hasTime = clock.now() < earliestEnd || lease.isValid && !WaitScope.isInterrupted
@@ -91,16 +96,17 @@ package struct JobHolder<Held: Lease>: Sendable {
         return nil
     }
 
-    private mutating func askNodes() async -> JobMachine.Action {
-        machine.receive(await lease.driver.adminRequest(machine.nodeRequest))
+    private func askNodes() async -> JobMachine.Action {
+        let answers = await lease.driver.adminRequest(machine.withLock { $0.nodeRequest })
+        return machine.withLock { $0.receive(answers) }
     }
 
-    private mutating func readNodes() async throws -> JobMachine.Action {
-        guard let answers = await lease.driver.interruptibleRead(machine.nodeRequest) else {
+    private func readNodes() async throws -> JobMachine.Action {
+        guard let answers = await lease.driver.interruptibleRead(machine.withLock { $0.nodeRequest }) else {
             try WaitScope.check()
             throw CancellationError()
         }
-        return machine.receive(answers)
+        return machine.withLock { $0.receive(answers) }
     }
 
     private func backOff(isInterruptible: Bool) async {
@@ -116,8 +122,9 @@ package struct JobHolder<Held: Lease>: Sendable {
 
 extension JobHolder {
     private func reportFindings() {
-        if let abandoned = machine.abandoned { report(abandoned) }
-        guard let skipped = machine.skipped else { return }
+        let (abandoned, skipped) = machine.withLock { ($0.abandoned, $0.skipped) }
+        if let abandoned { report(abandoned) }
+        guard let skipped else { return }
         reportSkip(
             of: ScheduledRun.name(at: skipped.lowerBound),
             reason:
@@ -128,7 +135,7 @@ extension JobHolder {
 
     /// Reports `runSkipped` for a run that this process has given up on, unless `reportFindings` reports that run.
     func reportGivingUp(_ run: Run) {
-        guard let due = run.times?.last, machine.skipped?.contains(due) != true else { return }
+        guard let due = run.times?.last, machine.withLock({ $0.skipped })?.contains(due) != true else { return }
         reportSkip(of: run.name, reason: "the run has not succeeded, and it is too late to start an attempt")
     }
 
@@ -152,7 +159,7 @@ extension JobHolder {
         case .failed(let reason, _):
             event = Redlock.Event(kind: .runFailed)
             event.reason = errorText ?? reason
-            if attempt.number >= machine.request.attempts { event.code = .attemptsExhausted }
+            if attempt.number >= machine.withLock({ $0.request.attempts }) { event.code = .attemptsExhausted }
         }
         event.resource = lease.resource
         event.run = attempt.run.name

@@ -5,7 +5,8 @@ internal import RedlockText
 
 // The steps that start an attempt at a job's run. Both the library's jobs and the `redlock` command use this code.
 
-package enum RunStart<Held: Lease>: Sendable {
+/// The cases are on the heap, so that the frames of the async functions that pass them on stay small.
+package indirect enum RunStart<Held: Lease>: Sendable {
     /// An attempt has started. The caller must do the work, and then call ``JobHolder/finish(_:)``.
     case begun(RunAttempt, JobHolder<Held>)
     /// No attempt was started, for the given reason. The caller does not hold the lock.
@@ -54,7 +55,7 @@ extension Redlock {
         ) { lease -> RunStart<Held>? in
             let now = driver.clock.wallMilliseconds
             request.moveOnIfSuperseded(at: now)
-            var holder = JobHolder(lease, for: request, at: now)
+            let holder = JobHolder(lease, for: request, at: now)
             let start: RunStart<Held>?
             do { start = try await holder.begin() } catch {
                 await lease.release()

@@ -6,7 +6,8 @@ internal import RedlockText
 /// milliseconds since 1970.
 package enum Timetable: Sendable {
     case every(Int64, offset: Int64)
-    case cron(CronSchedule, TimeZoneRules)
+    /// On the heap, because every request of a job has room for a timetable.
+    indirect case cron(CronSchedule, TimeZoneRules)
 
     private static let periods = Duration.seconds(1) ... .seconds(366 * 86_400)
     /// An arbitrary time in 2027, used to check that a cron expression is ever due. The time is fixed, so that the

@@ -24,9 +24,10 @@ enum Budget {
         })
 
     /// Each limit of allocations is less than one above what the library needs, so a single new one fails. The bytes of
-    /// a lease differ by up to 30 between runs, so their limits are about 40 above the median.
+    /// a lease differ by up to 30 between runs, so their limits are about 40 above the median. A job has room for one more of the
+    /// slabs of 1 kB in which a task keeps its frames.
     private static let limits: [(nodes: Int, plain: Double, withLock: Double, leaseBytes: Double, jobBytes: Double)] = [
-        (1, 29.5, 43.5, 1_195, 30_000), (5, 77.5, 91.5, 1_215, 30_000),
+        (1, 29.5, 39.5, 1_195, 29_000), (5, 77.5, 87.5, 1_215, 29_000),
     ]
 
     private static let cycles = 200
