@@ -76,7 +76,7 @@ extension Measurements {
     }
 
     fileprivate mutating func updateOutage(in run: RunState) {
-        let isWanted = run.callers.contains { $0.phase == .waiting && !run.hasRunningHolder($0.resource) }
+        let isWanted = run.waiterCounts.keys.contains { !run.hasRunningHolder($0) }
         outage.update(isWanted: isWanted, at: run.now)
     }
 }
@@ -88,6 +88,6 @@ extension RunState {
     }
 
     fileprivate func hasRunningHolder(_ resource: Int) -> Bool {
-        leases.open(on: resource).contains { clients[$0.client].pauses == 0 }
+        leases.hasOpen { $0.resource == resource && clients[$0.client].pauses == 0 }
     }
 }

@@ -55,6 +55,8 @@ struct Leases: Sendable {
 
     func open(on resource: Int) -> [ObservedLease] { openIDs.filter { all[$0].resource == resource }.map { all[$0] } }
 
+    func hasOpen(where matches: (ObservedLease) -> Bool) -> Bool { openIDs.contains { matches(all[$0]) } }
+
     mutating func nextChange() -> Change? { changes.popFirst() }
 
     mutating func add(_ lease: ObservedLease) {

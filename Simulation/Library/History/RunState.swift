@@ -13,6 +13,8 @@ struct RunState: Sendable {
     private(set) var nodes: [ObservedNode]
     private(set) var clients: [ObservedClient]
     private(set) var callers: [ObservedCaller]
+    /// The number of waiting callers for each resource that has any.
+    private(set) var waiterCounts: [Int: Int] = [:]
     private(set) var attempts: [ObservedAttempt] = []
     private(set) var leases = Leases()
     private(set) var promises: Promises
@@ -200,6 +202,7 @@ extension RunState {
         clients[client].isDown = true
         for lease in leases.open where lease.client == client { leases.close(lease.id, as: .processEnded(reason)) }
         for caller in callers.indices where callers[caller].client == client {
+            makeIdle(caller)
             callers[caller] = ObservedCaller(client: client)
         }
     }
@@ -219,13 +222,16 @@ extension RunState {
         case .asked(let caller, let request):
             requestCount += 1
             let client = callers[caller].client
+            makeIdle(caller)
+            waiterCounts[request.resource, default: 0] += 1
             callers[caller] = ObservedCaller(
                 client: client, phase: .waiting, request: request, ticket: requestCount, askedAt: now,
                 askedOnClock: time(of: client))
         case .granted(let caller, let resource, let attempt, let validUntil, let token, _):
+            makeIdle(caller)
             callers[caller].request.resource = resource
             grant(to: caller, attempt: attempt, validUntil: validUntil, token: token)
-        case .refused(let caller, _, _, _): callers[caller].phase = .idle
+        case .refused(let caller, _, _, _): makeIdle(caller)
         case .extended(let caller, let validUntil): extendLease(of: caller, to: validUntil)
         case .validityReduced(let caller, let validUntil):
             guard let lease = lease(of: caller) else { return }
@@ -237,13 +243,23 @@ extension RunState {
             callers[caller].isLost = true
             leases.close(callers[caller].lease, as: .lost)
         case .releasing(let caller):
+            makeIdle(caller)
             callers[caller].phase = .releasing
             leases.close(callers[caller].lease, as: .released)
         case .released(let caller):
-            callers[caller].phase = .idle
+            makeIdle(caller)
             leases.close(callers[caller].lease, as: .released)
         default: break
         }
+    }
+
+    /// Makes the caller idle. Every change of a caller's phase begins here, so that ``waiterCounts`` stays right.
+    private mutating func makeIdle(_ caller: Int) {
+        let resource = callers[caller].resource
+        if callers[caller].phase == .waiting, let count = waiterCounts[resource] {
+            waiterCounts[resource] = count > 1 ? count - 1 : nil
+        }
+        callers[caller].phase = .idle
     }
 
     private mutating func grant(to caller: Int, attempt: Int32, validUntil: Instant, token: Int64?) {
