@@ -15,6 +15,11 @@ struct DescriptionLines {
     private let given: [RunDescription.Line]
 
     private static let ofExperiments = ["vary", "seeds"]
+    /// The maximum length of a message about a file, in Unicode scalars.
+    private static let messageLength = 800
+    /// The maximum number of lines in which a mistake gets its line number. Each step of that search reads the file
+    /// again, which takes seconds for the largest files.
+    private static let searchedLines = 2_000
 
     static let wellKnown = Scenario.wellKnown.keys.sorted()
 
@@ -33,6 +38,7 @@ struct DescriptionLines {
             FaultDescription.timings)
         self.file = try file ?? arguments.words(atMost: 1).first
         let text = try self.file.map(Self.text) ?? ""
+        if let file = self.file { try ScenarioLimits.check(text, of: file) }
         let all = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated().flatMap {
             index, text in
             RunDescription.lines(in: String(text)).map { (number: index + 1, line: $0) }
@@ -67,14 +73,22 @@ struct DescriptionLines {
             // An option can invalidate a line that is right in the file by itself.
             let isFileWrong = given.isEmpty || causes(error, own.map(\.line))
             let options = isFileWrong ? "" : "with \(given.map { "--" + $0.name }.joined(separator: ", ")): "
-            throw UsageError("\(options)\(file)\(lineNumber(of: error).map { ":\($0)" } ?? ""): \(error)")
+            throw UsageError(
+                "\(options)\(file)\(lineNumber(of: error).map { ":\($0)" } ?? ""): \(Self.shortened(error))")
         }
+    }
+
+    /// A message quotes the wrong line, which may be very long. It ends with the advice, so the middle is left out.
+    private static func shortened(_ error: UsageError) -> String {
+        let text = error.description.unicodeScalars
+        guard text.count > messageLength else { return error.description }
+        return "\(Substring(text.prefix(messageLength / 4)))…\(Substring(text.suffix(messageLength * 3 / 4)))"
     }
 
     /// Many mistakes show only when all lines are combined. So this searches for the shortest beginning of the file
     /// that has the mistake.
     private func lineNumber(of error: UsageError) -> Int? {
-        guard causes(error, linesOfFile: own.count) else { return nil }
+        guard own.count <= Self.searchedLines, causes(error, linesOfFile: own.count) else { return nil }
         var right = 0
         var wrong = own.count
         while wrong - right > 1 {

@@ -85,6 +85,8 @@ extension RunDescription {
         let faults = try withFixedFaults().faults.map { try $0.fault(in: schedule.options) }
             .filter { $0.kind.target == .client || !$0.nodes.isEmpty }
         schedule.faults = faults.flatMap { Self.ending($0, atNextRestartIn: faults) }
+        // An outage of several nodes has become several faults, and `--save` writes a line for each.
+        try ScenarioLimits.checkEvents(count: schedule.faults.count + steps.count)
         schedule.script = try steps.map { try $0.step(in: schedule.options) }.sorted { $0.at < $1.at }
         if let late = try steps.first(where: { try $0.time() > schedule.stopAt }) {
             throw UsageError("--at '\(late.text)' is after the end of the run; raise --duration")
@@ -127,8 +129,10 @@ extension RunDescription {
     func withFixedFaults() throws -> RunDescription {
         let options = try simulationOptions()
         let end = try duration()
-        let occurrences = try faults.enumerated().flatMap { index, fault in
-            try fault.occurrences(in: options, until: end, seed: try seed(), stream: index)
+        var occurrences: [(at: Int64, fault: FaultDescription)] = []
+        for (index, fault) in faults.enumerated() {
+            occurrences += try fault.occurrences(in: options, until: end, seed: try seed(), stream: index)
+            try ScenarioLimits.checkEvents(count: occurrences.count + steps.count)
         }
         var description = setting("duration", to: Format.argument(end))
         description.faults = occurrences.sorted { $0.at < $1.at }.map(\.fault)
