@@ -26,7 +26,9 @@ enum ListCommand {
         let prefix = arguments.operands.first ?? []
         return try await ReadOnlyClient.using(arguments) { client in
             let found = try await client.search(prefix, limit: limit, within: client.searchTime, for: .ownLocksAndJobs)
-            let (count, unreadable) = try await show(found.names, by: client.redlock, asJSON: arguments.has("json"))
+            let (count, unreadable) = try await show(
+                found.names, areAll: !found.isCut && client.findsAll(on: found.searched), by: client.redlock,
+                asJSON: arguments.has("json"))
             for failure in found.failures { Console.complain("redlock list: \(failure)") }
             let reason = unreadable ?? (found.isCut ? "there are too many keys; specify a prefix" : nil)
             guard reason != nil || !client.findsAll(on: found.searched) else {
@@ -48,7 +50,12 @@ enum ListCommand {
     }
 
     /// Prints a line for each lock and job. Returns the number of lines, and the first read error, if any.
-    private static func show(_ keys: [[UInt8]], by redlock: Redlock, asJSON: Bool) async throws -> (Int, String?) {
+    ///
+    /// - Parameter areAll: Whether `keys` has the key of every held lock.
+    private static func show(_ keys: [[UInt8]], areAll: Bool, by redlock: Redlock, asJSON: Bool) async throws -> (
+        Int, String?
+    ) {
+        let foundKeys = Set(keys)
         let jobNames = Set(keys.compactMap(RecordKey.lock))
         let names = Set(keys.map { RecordKey.lock(of: $0) ?? $0 }).sorted { $0.lexicographicallyPrecedes($1) }
             .map { Resource(bytes: $0) }.filter { (try? redlock.configuration.key(of: $0)) != nil }
@@ -61,12 +68,14 @@ enum ListCommand {
             let jobs = page.map { name in
                 jobNames.contains(name.bytes) ? Task { try await redlock.jobStatus(of: name) } : nil
             }
-            for (status, reading) in zip(try await redlock.statuses(of: page), jobs) {
+            // Most jobs are not running. Only JSON says anything about a free lock, so the text need not read it.
+            let locks = asJSON || !areAll ? page : page.filter { foundKeys.contains($0.bytes) }
+            let statuses = Dictionary(uniqueKeysWithValues: zip(locks, try await redlock.statuses(of: locks)))
+            for (name, reading) in zip(page, jobs) {
                 let job = await reading?.result ?? .success(nil)
-                if status.isUnreadable {
-                    problems.append(
-                        "cannot read '\(status.resource)'\(status.nodes.compactMap(\.failure).failuresText)")
-                } else if let line = line(for: status, job: job, asJSON: asJSON) {
+                if let status = statuses[name], status.isUnreadable {
+                    problems.append("cannot read '\(name)'\(status.nodes.compactMap(\.failure).failuresText)")
+                } else if let line = line(for: name, status: statuses[name], job: job, asJSON: asJSON) {
                     Console.say(line)
                     count += 1
                 }
@@ -77,16 +86,18 @@ enum ListCommand {
 
     /// Returns the output line for a resource; nil if there is no lock or job to show. A job whose record cannot be
     /// read is listed with the error, so the list is still complete.
-    private static func line(for status: LockStatus, job: Result<JobStatus?, any Error>, asJSON: Bool) -> String? {
-        var text = status.state == .held && status.owner?.isForeign == false ? status.description : nil
-        var object = status.json
+    private static func line(for name: Resource, status: LockStatus?, job: Result<JobStatus?, any Error>, asJSON: Bool)
+        -> String?
+    {
+        var text = status?.state == .held && status?.owner?.isForeign == false ? status?.description : nil
+        var object = status?.json ?? JSON()
         switch job {
         case .success(nil): break
         case .success(let job):
-            text = text ?? job.map { "'\(status.resource)' \($0.summary)" }
+            text = text ?? job.map { "'\(name)' \($0.summary)" }
             object.add("job", value: job.json)
         case .failure(let error):
-            text = (text ?? "'\(status.resource)' is not running") + "; \(error)"
+            text = (text ?? "'\(name)' is not running") + "; \(error)"
             var record = JSON()
             record.add("state", value: "unreadable")
             record.add("error", value: "\(error)")

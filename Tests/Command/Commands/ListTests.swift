@@ -19,6 +19,21 @@ struct ListTests {
         #expect(lines.map { $0.prefix(11) } == ["'a' is held", "'b' is held", "'done' is n"])
     }
 
+    @Test("list reads the lock of a job that is not running only for JSON")
+    func idleJobs() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let jobs = 20
+        try await cluster.expect("for i in $(seq \(jobs)); do $RUN --once 1 job$i -- true; done")
+        func missingKeysRead(by line: String) async throws -> Int {
+            cluster.onAll("CONFIG", "RESETSTAT")
+            #expect(try await cluster.expect(line).count == jobs)
+            let statistics = cluster.nodes[0].text("INFO", "stats")
+            return try #require(statistics.firstMatch(of: /keyspace_misses:(\d+)/).flatMap { Int($0.1) })
+        }
+        #expect(try await missingKeysRead(by: "$R list $LOOK") < jobs)
+        #expect(try await missingKeysRead(by: "$R list $LOOK --json") >= jobs)
+    }
+
     @Test("list shows a damaged job record among the other jobs", arguments: ["SET", "SADD"])
     func damagedRecord(command: String) async throws {
         let cluster = try await startCluster(nodes: 1)
