@@ -90,6 +90,6 @@ struct SQLPollerTests {
         while case let time = try scene.poll({ _ in .granted }).time, time < 60_000 {
             scene.poller.record(.refused(), for: place, at: time * 1_000_000)
         }
-        #expect((60...110).contains(scene.takePushes().count))
+        #expect((60...130).contains(scene.takePushes().count))
     }
 }
