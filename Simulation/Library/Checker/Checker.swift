@@ -48,7 +48,8 @@ package struct Checker: Sendable {
                 Liveness(schedule.options), NoOrphans(), NoPolling(), Retention(), BoundedQuarantine(),
                 NoStarvation(),
             ]
-            if schedule.isCalm { all += [ArrivalOrder(), NoIdleLock(), OneWinner()] }
+            if schedule.isCalm { all.append(ArrivalOrder()) }
+            if schedule.isCalm, schedule.options.stores.isEmpty { all += [NoIdleLock(), OneWinner()] }
         }
         // For a lock implementation other than this library, check only the behaviour of the holders.
         if schedule.options.lock != .library { all = [MutualExclusion(), TimelyWrites(), Meter(schedule)] }

@@ -8,7 +8,7 @@ extension FaultSchedule {
     var isCalm: Bool {
         let slowestClient = options.clientRates.reduce(0, min)
         let fastest = (options.nodeRates + options.clientRates).reduce(0, max)
-        return faults.isEmpty && options.rollout == nil && options.views.isEmpty && options.stores.isEmpty
+        return faults.isEmpty && options.rollout == nil && options.views.isEmpty
             && options.processLifetime == 0 && options.foreignClients == 0 && options.lyingQueues == 0
             && !options.deniesSubscriptions
             && options.clientSettings.isEmpty && fastest - slowestClient <= 2 * options.allowedRate
@@ -24,6 +24,9 @@ extension RunState {
     /// nodes' clocks, and resending a script.
     var arrivalBound: Int64 { 16 * options.roundTrip + 10 * Format.millisecond }
 
+    /// The time by which SQL and etcd can delay a request, because its transactions wait for those of other clients.
+    var transactionDelay: Int64 { options.stores.isEmpty ? 0 : 64 * SimulationOptions.transactionTime }
+
     /// Whether the request's maximum hold is so short that the lease may expire before a quorum has replied. Such a
     /// request leaves the wait queues.
     func isHopeless(_ caller: ObservedCaller) -> Bool {
@@ -33,7 +36,7 @@ extension RunState {
     /// Whether `first` arrived so much earlier than `second` that it must be ahead in the wait queues. A margin is
     /// needed because clients read the nodes' clocks over the network, and clocks drift.
     func isClearlyAhead(_ first: ObservedCaller, of second: ObservedCaller) -> Bool {
-        let margin = options.roundTrip + (now - first.askedAt + 4 * Format.second) / 50
+        let margin = options.roundTrip + transactionDelay + (now - first.askedAt + 4 * Format.second) / 50
         return first.askedAt + margin + errorAtStart(first) + errorAtStart(second) < second.askedAt
     }
 
