@@ -99,35 +99,22 @@ extension EtcdCommandPlan {
 }
 
 extension EtcdCommandPlan {
-    /// Creates a plan for ``Command/Operation/keepPlace``. The entry's lease is kept alive beside this read, so the plan
-    /// writes only if the entry must move to a new lease.
-    init(keeping place: EtcdPlace) {
-        let reads = [
-            EtcdRequest.range(EtcdKeys.lock(place.key)), EtcdRequest.range(place.entryKey), place.readWaiters(1),
-        ]
+    /// Creates a plan for ``Command/Operation/keepPlace``. The entry's lease is kept alive beside this read, so a second
+    /// transaction is needed only if the entry is missing, or must move to a new lease.
+    init(keeping place: EtcdPlace, joins: Bool = false) {
+        let reads = [EtcdRequest.range(EtcdKeys.lock(place.key)), place.readAhead]
         self.init(key: place.key) { context in
-            EtcdRequest.transaction(
-                if: [EtcdRequest.lease(of: place.turnKey, is: .equal, lease: context.waiterLease)], success: reads,
-                else: reads)
+            guard !joins else {
+                return EtcdRequest.transaction(success: reads + [place.join(lease: context.waiterLease)])
+            }
+            return EtcdRequest.transaction(
+                if: [EtcdRequest.lease(of: place.entryKey, is: .equal, lease: context.waiterLease)], success: reads)
         } outcome: { result, _ in
             let responses = result.responses
-            guard responses.count == reads.count, responses[1].pair != nil else { return .answer(.missing) }
-            let isBehind = responses[2].pair?.key != place.entryKey
-            let answer: Answer =
-                responses[0].pair.map { .refused(owner: $0.ownerID ?? .anonymous) }
-                ?? (isBehind ? .refused(.waiter) : .missing)
-            return result.succeeded ? .answer(answer) : .instead(EtcdCommandPlan(rejoining: place))
-        }
-        self.place = place
-    }
-
-    /// Creates a plan that writes the waiter's keys again, and then renews them. The lock is read afterwards, because a
-    /// release may have found the turn key missing.
-    private init(rejoining place: EtcdPlace) {
-        self.init(key: place.key) { context in
-            EtcdRequest.transaction(success: [place.join(lease: context.waiterLease)])
-        } outcome: { _, _ in
-            .instead(EtcdCommandPlan(keeping: place))
+            guard result.succeeded else { return .instead(EtcdCommandPlan(keeping: place, joins: true)) }
+            guard responses.count >= reads.count else { return .answer(Self.tooFewResponses) }
+            if let lock = responses[0].pair { return .answer(.refused(owner: lock.ownerID ?? .anonymous)) }
+            return .answer(responses[1].pair == nil ? .missing : .refused(.waiter))
         }
         self.place = place
     }

@@ -120,13 +120,18 @@ extension StoredKeys {
     }
 
     mutating func keepPlace(of command: Command, resource: Int, at wall: Int64) -> Answer {
-        let entries = queueing == .checking ? waiters(of: resource, at: wall) : queues[resource].entries
-        guard !isReplica, entries.contains(where: { $0.waiter.order == command.order }) else { return .missing }
+        guard !isReplica else { return .missing }
+        let refusal: Answer? = held(resource).map { .refused(owner: $0.owner) }
+        if queueing == .checking {
+            place(command, resource: resource, at: wall)
+            let isFirst = waiters(of: resource, at: wall).first?.waiter.order == command.order
+            return refusal ?? (isFirst ? .missing : .refused(.waiter))
+        }
+        // Redis adds no entry and reads no other, which would each cost a command for every name.
+        guard queues[resource].entries.contains(where: { $0.waiter.order == command.order }) else { return .missing }
         place(command, resource: resource, at: wall)
-        if queueing != .checking { queues[resource].expiresAt = wall + command.queueLifetime }
-        // Redis does not look at the other entries, which would cost a command for each name.
-        let isBehind = queueing == .checking && entries[0].waiter.order != command.order
-        return held(resource).map { .refused(owner: $0.owner) } ?? (isBehind ? .refused(.waiter) : .missing)
+        queues[resource].expiresAt = wall + command.queueLifetime
+        return refusal ?? .missing
     }
 }
 

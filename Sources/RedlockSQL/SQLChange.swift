@@ -37,14 +37,14 @@ extension [SQLStatement] {
         var rest = self[...]
         while let first = rest.first {
             let run: (statement: SQLStatement, count: Int)
-            if case .places(let own, let renewing) = first {
+            if case .places(let own, let label) = first {
                 let places = rest.prefix(withDistinct: \SQLPlace.key) {
-                    guard case .places(let places, renewing) = $0, places[0].lifetime == own[0].lifetime else {
+                    guard case .places(let places, label) = $0, places[0].lifetime == own[0].lifetime else {
                         return nil
                     }
                     return places[0]
                 }
-                run = (.places(places, renewing: renewing), places.count)
+                run = (.places(places, renewingAs: label), places.count)
             } else {
                 let changes = rest.prefix(withDistinct: \SQLChange.key, SQLChange.init)
                 run = changes.count > 1 ? (.together(changes), changes.count) : (first, 1)

@@ -37,15 +37,14 @@ extension SQLCommandPlan {
         }
         switch command.operation {
         case .verb(let verb):
-            self.init(verb, of: command, label: label)
+            self.init(verb, of: command, label: label, notifies: store.hasChannels)
             newKey = command.setsKey ? command.key : nil
             isRelease = command.isRelease
         case .keepPlace:
-            let renewal = SQLStatement.places([SQLPlace(command.key, entry: command.entry)], renewing: true)
+            let renewal = SQLStatement.places([SQLPlace(command.key, entry: command.entry)], renewingAs: label)
             self.init(command.key, statements: [renewal]) { results in
                 let state = SQLPlace.State(results[0])
-                guard let ahead = state.ahead else { return .missing }
-                return state.holder.map { .refused(owner: $0) } ?? (ahead > 0 ? .refused(.waiter) : .missing)
+                return state.holder.map { .refused(owner: $0) } ?? (state.ahead > 0 ? .refused(.waiter) : .missing)
             }
         case .write(let value, let milliseconds):
             let write = SQLStatement.write(key: command.key, value, milliseconds: milliseconds ?? Self.endlessTime)
@@ -63,7 +62,8 @@ extension SQLCommandPlan {
         }
     }
 
-    private init(_ verb: Verb, of command: Command, label: String) {
+    /// - Parameter notifies: Whether the store has notifications.
+    private init(_ verb: Verb, of command: Command, label: String, notifies: Bool) {
         let key = command.key
         let ownerID = command.ownerID
         let state = SQLStatement.state(key: key)
@@ -99,22 +99,7 @@ extension SQLCommandPlan {
             let acquire = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true, place: nil)
             self.init(extending: command, by: milliseconds, after: [acquire])
-        case .release(.nothing):
-            // A foreign release (`redlock break` or a `LeaseTicket`) can race with the holder's renewal. Until the
-            // renewal commits, the key may look expired, and `free` skips expired keys. So also run `clear`, which
-            // removes the owner ID even from an expired key.
-            let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
-            let place = SQLPlace(key, entry: command.entry)
-            let first: [SQLStatement] =
-                if place.entry.staysInQueue {
-                    [.join(place, ownerID: ownerID, label: label, ifHolding: true)]
-                } else {
-                    place.entry.leavesQueue ? [.leave(place, ownerID: ownerID)] : []
-                }
-            self.init(key, statements: first + [.free(place, ownerID: ownerID)] + last) {
-                $0[first.count].changed > 0 ? .released : .missing
-            }
-            self.place = first.isEmpty ? nil : place
+        case .release(.nothing): self.init(releasing: command, label: label, notifies: notifies)
         case .release(.ticket):
             let ticket = command.ticket!
             self.init(key, statements: [.pass(key: key, ownerID: ownerID, to: ticket, label: label), state]) {
@@ -135,9 +120,13 @@ extension SQLCommandPlan {
             .acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true, place: place)
         ]
-        if let token = acquisition.proposedToken { statements.append(.raise(key: key, ownerID: ownerID, token: token)) }
+        if let token = acquisition.proposedToken {
+            statements.append(.raise(key: key, ownerID: ownerID, token: token, followsAcquire: true))
+        }
         if place.entry.staysInQueue {
-            statements.append(.join(place, ownerID: ownerID, label: label, ifHolding: false))
+            statements += [
+                .passTurn(place, ifWaiting: true), .join(place, ownerID: ownerID, label: label, ifHolding: false),
+            ]
         }
         if place.entry.order != .last { statements.append(.leave(place, ownerID: ownerID)) }
         let last = statements.count
@@ -157,6 +146,29 @@ extension SQLCommandPlan {
             )
         }
         self.place = place.entry.order == .last ? nil : place
+    }
+
+    private init(releasing command: Command, label: String, notifies: Bool) {
+        let ownerID = command.ownerID
+        let place = SQLPlace(command.key, entry: command.entry)
+        var statements: [SQLStatement] = []
+        if place.entry.staysInQueue { statements = [.join(place, ownerID: ownerID, label: label, ifHolding: true)] }
+        if place.entry.leavesQueue {
+            statements = [.leave(place, ownerID: ownerID), .passTurn(place, ifWaiting: false)]
+        }
+        let position = statements.count
+        statements.append(.free(place, ownerID: ownerID))
+        // A foreign release (`redlock break` or a `LeaseTicket`) can race with the holder's renewal. Until the renewal
+        // commits, the key may look expired, and `free` skips expired keys. So also run `clear`, which removes the owner
+        // ID even from an expired key.
+        if command.isForeign { statements.append(.clear(key: command.key, ownerID: ownerID)) }
+        self.init(command.key, statements: statements) { $0[position].changed > 0 ? .released : .missing }
+        self.place = position > 0 ? place : nil
+        guard notifies, place.entry.leavesQueue else { return }
+        // Of two waiters that leave at once, the later one sees only now that both are gone.
+        let passing = SQLCommandPlan(
+            key: command.key, statements: [.passTurn(place, ifWaiting: false)], answer: { _ in .missing }, place: place)
+        followUp = { $0[0].changed > 0 && $0[position].changed == 0 ? passing : nil }
     }
 
     /// - Parameter waiters: The result of ``SQLStatement/ahead(_:)``.
@@ -216,13 +228,12 @@ extension SQLCommandPlan {
         self.init(key: key, statements: statements, answer: answer)
     }
 
-    /// Creates a plan that reads a waiter's place. Answers: `granted` if it is the waiter's turn, `missing` if the waiter
-    /// has no entry, and otherwise `refused`, with the number of waiters ahead.
+    /// Creates a plan that reads a waiter's place. Answers: `granted` if it is the waiter's turn, and otherwise
+    /// `refused`, with the number of waiters ahead.
     init(polling place: SQLPlace) {
-        self.init(place.key, statements: [.places([place], renewing: false)]) { results in
+        self.init(place.key, statements: [.places([place], renewingAs: nil)]) { results in
             let state = SQLPlace.State(results[0])
-            guard let ahead = state.ahead else { return .missing }
-            return state.holder == nil && ahead == 0 ? .granted : .refused(ahead: min(ahead, Limits.waiters))
+            return state.holder == nil && state.ahead == 0 ? .granted : .refused(ahead: state.ahead)
         }
     }
 

@@ -4,7 +4,8 @@ internal import RedlockIO
 /// A request's place in the wait queue of a key.
 ///
 /// Each waiter has a row in the lock table, so that waiters never wait for each other's commits, nor the holder for
-/// theirs. The rule: *an acquire fails if its queue has a valid row that sorts before its own.*
+/// theirs. The rule: *an acquire fails if its queue has a valid row that sorts before its own. It then
+/// neither changes nor locks the key's row.*
 ///
 /// | Column | Value |
 /// | --- | --- |
@@ -13,6 +14,10 @@ internal import RedlockIO
 /// | `expires` | the entry's expiry, less ``backdating`` |
 /// | `fencing_token` | the entry's lifetime in ms, negated. An entry that expires later than that predates a clock change |
 /// | `holder` | the waiter's label |
+///
+/// Transactions do not see each other's entries until they commit, so a release can notify a waiter that is leaving, or
+/// miss one that is joining. Therefore a request also passes the turn on after it has left, and if it is refused a free
+/// lock.
 struct SQLPlace: Hashable, Sendable {
     /// The milliseconds by which `expires` precedes an entry's expiry. To every reader that knows no queues, the row is
     /// then that of a free lock. It is also the time after which a clean-up deletes such a row.
@@ -37,23 +42,20 @@ struct SQLPlace: Hashable, Sendable {
 }
 
 extension SQLPlace {
-    /// The result of ``SQLStatement/places(_:renewing:)`` for one place.
+    /// The result of ``SQLStatement/places(_:renewingAs:)`` for one place.
     struct State {
         /// The lock's holder; nil if the lock is free.
         let holder: OwnerID?
-        /// The number of waiters ahead; nil if the request is not in the queue.
-        let ahead: Int?
+        let ahead: Int
 
         init(_ result: SQLResult) {
             holder = result.row[0].map { OwnerID($0.utf8) ?? .anonymous }
-            ahead = result[1].map { Int(clamping: $0) }
+            ahead = Int(min(max(result[1] ?? 0, 0), Int64(Limits.waiters)))
         }
     }
 
-    /// Returns this place's part of the result of ``SQLStatement/places(_:renewing:)``, for a ``State``.
+    /// Returns this place's part of the result of ``SQLStatement/places(_:renewingAs:)``, for a ``State``.
     func result(in rows: [String?: [String?]]) -> SQLResult {
-        let waiters = SQLResult(row: rows[queue.hexadecimal] ?? [nil, nil])
-        let ahead = waiters.row[1] == entry.order.description ? waiters[0].map { String(max($0, 1) - 1) } : nil
-        return SQLResult(row: [rows[key.hexadecimal]?[0], ahead])
+        SQLResult(row: [rows[key.hexadecimal]?[0], rows[queue.hexadecimal]?[0]])
     }
 }

@@ -4,6 +4,10 @@ internal import RedlockIO
 /// Emulates subscriptions where the server cannot provide them: polls this client's places in the wait queues, and
 /// reports a request's turn as if the server had published it.
 final class SQLPoller {
+    /// The pause that each polled key adds before the next poll, in nanoseconds. Many keys that have just begun to wait
+    /// would otherwise keep the server busy.
+    private static let pauseForEachKey: Int64 = 500_000
+
     private struct Waiter {
         let place: SQLPlace
         var pace: PollingPace
@@ -18,6 +22,8 @@ final class SQLPoller {
     /// The places whose polls are in flight.
     private var unanswered: [SQLPlace] = []
     private var nextPoll = Int64.max
+    /// The end of the pause after the latest polls.
+    private var pauseEnd = Int64.min
 
     /// Creates a poller with no subscriptions.
     ///
@@ -27,7 +33,7 @@ final class SQLPoller {
     }
 
     /// The time of the next poll; nil if nobody waits or a poll is in flight.
-    var deadline: Int64? { unanswered.isEmpty && nextPoll < .max ? nextPoll : nil }
+    var deadline: Int64? { unanswered.isEmpty && nextPoll < .max ? max(nextPoll, pauseEnd) : nil }
     var hasWork: Bool { !confirmations.isEmpty }
 
     func subscribe(_ isWanted: Bool, to key: [UInt8]) {
@@ -78,6 +84,7 @@ final class SQLPoller {
                 nextPoll = min(nextPoll, waiter.pace.due)
             }
         }
+        pauseEnd = now + Int64(unanswered.count) * Self.pauseForEachKey
         return unanswered.map(SQLCommandPlan.init(polling:))
     }
 
@@ -88,13 +95,11 @@ final class SQLPoller {
         if !pushes.isEmpty { handler(.pushes(pushes)) }
     }
 
-    /// Plans the next poll, and returns the notification if it is the request's turn. A request that has lost its entry
-    /// is notified too, so that it joins again.
+    /// Plans the next poll, and returns the notification if it is the request's turn.
     private func record(poll answer: Answer, of place: SQLPlace, at now: Int64) -> Push? {
         guard isKnown(place), let waiter = waiters[place.key] else { return nil }
         let ahead: Int = if case .refused(_, _, _, let ahead) = answer { ahead } else { waiter.pace.ahead }
         follow(place, ahead: answer == .granted ? 0 : ahead, at: now)
-        if answer == .missing { waiters[place.key] = nil }
-        return answer == .granted || answer == .missing ? .message(.turn(place.entry.order), key: place.key) : nil
+        return answer == .granted ? .message(.turn(place.entry.order), key: place.key) : nil
     }
 }

@@ -18,8 +18,8 @@ enum SQLStatement: Hashable, Sendable {
     /// Gives the key another owner ID and label if it has this owner ID. Keeps the expiry.
     case pass(key: [UInt8], ownerID: OwnerID, to: OwnerID, label: String)
     /// Raises the fencing counter to `token` if the key has this owner ID and the counter is lower. Reports a changed
-    /// row on success.
-    case raise(key: [UInt8], ownerID: OwnerID, token: Int64)
+    /// row on success. With `followsAcquire`, it directly follows a contended acquire, and locks no row if that was refused.
+    case raise(key: [UInt8], ownerID: OwnerID, token: Int64, followsAcquire: Bool = false)
     /// Reads a key's owner ID, remaining milliseconds and highest fencing token. Returns no row if the key is free.
     case state(key: [UInt8])
     /// Removes this owner ID from the key's row, even if the key has expired. Afterwards no renewal can succeed.
@@ -29,17 +29,22 @@ enum SQLStatement: Hashable, Sendable {
     case free(SQLPlace, ownerID: OwnerID)
     /// Adds or renews the request's queue entry, if `ifHolding` says correctly whether the key has this owner ID.
     case join(SQLPlace, ownerID: OwnerID, label: String, ifHolding: Bool)
-    /// Deletes the request's queue entry; if the request stays in the queue, only if the key has this owner ID. A first
-    /// waiter that leaves without the lock notifies the next.
+    /// Deletes the request's queue entry; if the request stays in the queue, only if the key has this owner ID. Reports
+    /// a changed row on success.
     case leave(SQLPlace, ownerID: OwnerID)
+    /// Notifies the first waiter as ``free(_:ownerID:)`` does, if the key is free or being changed. With `ifWaiting`,
+    /// only if the request has an entry.
+    case passTurn(SQLPlace, ifWaiting: Bool)
     /// Reads the number of waiters ahead, and the milliseconds until the last of their entries expires.
     case ahead(SQLPlace)
     /// Reads the order and the label of the first waiters.
     case waiters(SQLPlace)
-    /// Reads the state of places with distinct keys. With `renewing`, also renews their entries, which must have the
-    /// same lifetime. Returns (hexadecimal key, owner ID, any value) for each held key, and (hexadecimal queue, number
-    /// of waiters up to the place, order of the last of them) for each queue that has any.
-    case places([SQLPlace], renewing: Bool)
+    /// Reads the state of places with distinct keys. Returns (hexadecimal key, owner ID, any value) for each held key,
+    /// and (hexadecimal queue, number of waiters ahead, any value) for each place that has any.
+    ///
+    /// - Parameter renewingAs: If set, also adds or renews the entries, with this label. They must have the same
+    ///   lifetime. The waiters ahead may then be left out for a held key.
+    case places([SQLPlace], renewingAs: String?)
     /// Runs several acquires and releases of distinct keys, in order. Returns (hexadecimal key, owner ID, any value) for each
     /// changed key. The result may also list unchanged keys, with their holders' owner IDs.
     case together([SQLChange])

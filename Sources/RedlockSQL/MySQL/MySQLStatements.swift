@@ -85,11 +85,10 @@ enum MySQLStatements {
     static func texts(for statement: SQLStatement, isMariaDB: Bool) -> [String] {
         switch statement {
         case .acquire(let key, let ownerID, let milliseconds, let label, let isContended, let place):
-            [place.map(checkQueue) ?? "SET @queued = 0"]
-                + acquire(
-                    literal(key), values: values(ownerID, milliseconds: milliseconds, label: label, unless: "@queued"),
-                    isContended: isContended)
-                + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND owner = '\(ownerID)' AND NOT @queued"]
+            acquire(
+                literal(key), values: "'\(ownerID)', \(end(milliseconds)), \(literal(label.utf8))",
+                isContended: isContended, place: place)
+                + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND owner = '\(ownerID)'"]
         case .together(let changes):
             together(changes)
         case .extend(let key, let ownerID, let milliseconds):
@@ -100,12 +99,13 @@ enum MySQLStatements {
             [
                 "UPDATE redlock SET owner = '\(next)', holder = \(literal(label.utf8)) WHERE \(own(key, ownerID: ownerID))"
             ]
-        case .raise(let key, let ownerID, let token):
+        case .raise(let key, let ownerID, let token, let followsAcquire):
             // If the key has no fencing counter, use the low-water mark (in the row with the empty key). Read that row
             // through a derived table, because a subquery cannot read the table that is being updated.
             [
                 """
-                UPDATE redlock SET fencing_token = \(token) WHERE \(own(key, ownerID: ownerID)) AND IF(fencing_token > 0, fencing_token, COALESCE(
+                UPDATE redlock SET fencing_token = \(token) WHERE \(followsAcquire ? "NOT @blocked" : "TRUE")
+                AND \(own(key, ownerID: ownerID)) AND IF(fencing_token > 0, fencing_token, COALESCE(
                 (SELECT fencing_token FROM (SELECT fencing_token FROM redlock WHERE resource = '') AS line), 0)) < \(token)
                 """
             ]
@@ -130,8 +130,11 @@ enum MySQLStatements {
             [ahead(of: place)]
         case .waiters(let place):
             [firstWaiters(before: place)]
-        case .places(let places, let renewing):
-            read(places, renewing: renewing)
+        case .places(let places, let label):
+            read(places, renewingAs: label)
+        case .passTurn:
+            // The waiters poll.
+            []
         case .write(let key, let value, let milliseconds):
             [
                 "\(insert) VALUES (\(literal(key)), '', '1970-01-01', '') ON DUPLICATE KEY UPDATE owner = owner",
@@ -184,13 +187,6 @@ enum MySQLStatements {
         "resource = \(literal(key)) AND owner = '\(ownerID)' AND expires > UTC_TIMESTAMP(6)"
     }
 
-    /// Returns the owner ID, the expiry and the label of an acquire. The key stays free if `isQueued` is true.
-    private static func values(_ ownerID: OwnerID, milliseconds: Int64, label: String, unless isQueued: String)
-        -> String
-    {
-        "'\(ownerID)', IF(\(isQueued), '1970-01-01', \(end(milliseconds))), \(literal(label.utf8))"
-    }
-
     /// Returns the SQL that reads (hexadecimal key, owner ID, 0) for each of these keys that is held.
     static func holders(of keys: [[UInt8]]) -> [String] {
         let list = keys.map(literal).joined(separator: ",")
@@ -211,19 +207,20 @@ enum MySQLStatements {
         """
 
     /// Returns the SQL for several acquires and releases in one INSERT. A release is written as an acquire that expired
-    /// in 1970.
+    /// in 1970. An acquire with a waiter ahead is left out.
     ///
     /// A release has succeeded if its owner ID held the key before the INSERT. An acquire has succeeded if its owner ID
     /// holds the key after the INSERT.
     private static func together(_ changes: [SQLChange]) -> [String] {
         let rows = changes.map {
-            let rest =
-                $0.isAcquire
-                ? values($0.ownerID, milliseconds: $0.milliseconds, label: $0.label, unless: isQueued($0.place))
-                : "'\($0.ownerID)', '1970-01-01', ''"
-            return "(\(literal($0.key)), \(rest))"
+            "SELECT \(literal($0.key)), '\($0.ownerID)', \($0.milliseconds), \(literal($0.label.utf8)), \(literal($0.isAcquire ? $0.place.queue : []))"
         }
-        let change = "\(insert) VALUES \(rows.joined(separator: ",")) \(update)"
+        // The first row only names the columns.
+        let change = """
+            \(insert) SELECT name, ours, IF(ttl > 0, UTC_TIMESTAMP(6) + INTERVAL ttl * 1000 MICROSECOND, '1970-01-01'), label
+            FROM (SELECT x'' AS name, '' AS ours, 0 AS ttl, x'' AS label, x'' AS queue FROM DUAL WHERE FALSE
+            UNION ALL \(rows.joined(separator: " UNION ALL "))) AS asked WHERE ttl = 0 OR LOCATE(queue, @queued) = 0 \(update)
+            """
         let acquires = changes.filter(\.isAcquire).map(\.place)
         return holders(of: changes.filter { !$0.isAcquire }.map(\.key))
             + (acquires.isEmpty ? [] : [checkQueues(of: acquires)]) + [change] + holders(of: acquires.map(\.key))
@@ -231,21 +228,32 @@ enum MySQLStatements {
 
     /// Returns the SQL for an acquire, in one of two forms:
     ///
-    /// - Without `isContended`: a single statement, which locks the row even if the acquire is refused.
-    /// - With `isContended`: two statements, which skip a row that another client is acquiring.
+    /// - Without `isContended`: a single statement, which locks the row even if another client holds the key.
+    /// - With `isContended`: statements that skip a row that another client is acquiring. They lock no row of a key that
+    ///   is held, because a waiter would keep it locked until its queue entry is committed.
     ///
     /// - Parameter values: The SQL expressions for the owner ID, the expiry and the holder's label.
-    private static func acquire(_ key: String, values: String, isContended: Bool) -> [String] {
-        guard isContended else { return ["\(insert) VALUES (\(key), \(values)) \(update)"] }
-        // Use two statements and a variable, because an UPDATE with a join can crash MariaDB 10.11.
+    private static func acquire(_ key: String, values: String, isContended: Bool, place: SQLPlace?) -> [String] {
+        let isAhead = place.map { Self.isAhead(of: [$0]) } ?? "FALSE"
+        let table = "redlock AS line FORCE INDEX (PRIMARY)"
+        guard isContended else {
+            return [
+                "\(insert) SELECT \(key), \(values) FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM \(table) WHERE \(isAhead)) \(update)"
+            ]
+        }
+        // A repair needs no check, whose `SELECT INTO` would count as a changed row.
+        let check =
+            "SELECT COUNT(*) INTO @blocked FROM \(table) WHERE resource = \(key) AND expires > UTC_TIMESTAMP(6) OR \(isAhead)"
+        // Use a variable for the expired row, because an UPDATE with a join can crash MariaDB 10.11.
         return [
+            place == nil ? "SET @blocked = 0" : check,
             """
-            SET @expired = (SELECT 1 FROM redlock WHERE resource = IF(@queued, NULL, \(key)) AND expires <= UTC_TIMESTAMP(6)
+            SET @expired = (SELECT 1 FROM redlock WHERE NOT @blocked AND resource = \(key) AND expires <= UTC_TIMESTAMP(6)
             FOR UPDATE SKIP LOCKED)
             """,
             """
             \(insert) SELECT \(key), \(values) FROM DUAL
-            WHERE @expired = 1 OR NOT @queued AND NOT EXISTS (SELECT 1 FROM redlock AS line WHERE resource = \(key)) \(update)
+            WHERE @expired = 1 OR NOT @blocked AND NOT EXISTS (SELECT 1 FROM \(table) WHERE resource = \(key)) \(update)
             """,
         ]
     }

@@ -24,10 +24,10 @@ extension SQLStatement {
         {
             [.prepared(statement, [.bytes(key), .text(ownerID.description), .text(String(number))])]
         }
-        func notifying(_ place: SQLPlace, _ ownerID: OwnerID) -> [PostgreSQLCall.Parameter] {
+        func notifying(_ place: SQLPlace, _ argument: String) -> [PostgreSQLCall.Parameter] {
             let channel = PostgreSQLChannel(place.key)
             return [
-                .bytes(place.key), .text(ownerID.description), .text(channel.name), .text(String(channel.number)),
+                .bytes(place.key), .text(argument), .text(channel.name), .text(String(channel.number)),
                 .bytes(place.queue), .text(place.entry.order.description),
             ]
         }
@@ -42,11 +42,11 @@ extension SQLStatement {
         case .shorten(let key, let ownerID, let milliseconds): return own(.shorten, key, ownerID, milliseconds)
         case .pass(let key, let ownerID, let next, let label):
             return [.prepared(.pass, [.bytes(key), .text(ownerID.description), .text(next.description), .text(label)])]
-        case .raise(let key, let ownerID, let token): return own(.raise, key, ownerID, token)
+        case .raise(let key, let ownerID, let token, _): return own(.raise, key, ownerID, token)
         case .state(let key): return [.prepared(.state, [.bytes(key)])]
         case .clear(let key, let ownerID):
             return [.prepared(.clear, [.bytes(key), .text(ownerID.description)])]
-        case .free(let place, let ownerID): return [.prepared(.free, notifying(place, ownerID))]
+        case .free(let place, let ownerID): return [.prepared(.free, notifying(place, ownerID.description))]
         case .join(let place, let ownerID, let label, let ifHolding):
             let parameters: [PostgreSQLCall.Parameter] = [
                 .bytes(place.key), .text(ownerID.description), .bytes(place.row), .text(String(place.lifetime)),
@@ -54,13 +54,18 @@ extension SQLStatement {
             ]
             return [.prepared(.join, parameters)]
         case .leave(let place, let ownerID):
-            return [.prepared(.leave, notifying(place, ownerID) + [.text(String(place.entry.staysInQueue))])]
+            let parameters: [PostgreSQLCall.Parameter] = [
+                .bytes(place.key), .text(ownerID.description), .bytes(place.row),
+                .text(String(place.entry.staysInQueue)),
+            ]
+            return [.prepared(.leave, parameters)]
+        case .passTurn(let place, let ifWaiting): return [.prepared(.passTurn, notifying(place, String(ifWaiting)))]
         case .ahead(let place): return [.prepared(.ahead, [.bytes(place.queue), .bytes(place.row)])]
         case .waiters(let place): return [.prepared(.waiters, [.bytes(place.queue)])]
-        case .places(let places, let renewing):
+        case .places(let places, let label):
             let parameters: [PostgreSQLCall.Parameter] = [
                 .array(places.map(\.key)), .array(places.map(\.queue)), .array(places.map(\.row)),
-                .text(String(renewing ? places[0].lifetime : 0)),
+                .text(String(label == nil ? 0 : places[0].lifetime)), .text(label ?? ""),
             ]
             return [.prepared(.places, parameters)]
         case .together(let changes):

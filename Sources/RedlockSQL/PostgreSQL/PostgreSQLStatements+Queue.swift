@@ -38,21 +38,28 @@ extension PostgreSQLStatements {
         """
     }
 
-    /// The parameters are those of ``Name/free``, and whether the request stays in the queue.
-    ///
-    /// The next waiter is notified even if the lock looks held. A release may be about to commit, and name this request.
+    /// A SQL expression that notifies the first waiter, unless that is this request. `$3` and `$4` are the channel's name
+    /// and number, `$5` is the queue, and `$6` the request's order. `OFFSET 0` keeps the server from looking twice.
+    var notificationOfOther: String {
+        let message =
+            "SELECT * FROM (\(messageAfterRelease(in: "$5::bytea")) OFFSET 0) head (place) WHERE place <> $6::text"
+        return PostgreSQLChannel.notification(message, name: "$3", number: "$4")
+    }
+
+    /// The parameters are the key, the owner ID, the request's row, and whether the request stays in the queue.
     var leaveText: String {
-        let row = "$5::bytea || convert_to($6::text, 'UTF8')"
-        let next = """
-            SELECT * FROM (SELECT \(Self.order) AS place \(waiters(in: "$5")) AND resource <> \(row)
-            ORDER BY resource LIMIT 1) head WHERE place > $6 COLLATE "C"
-            """
-        return """
-            WITH own AS MATERIALIZED (SELECT \(isHolding) AS holds),
-            gone AS (DELETE FROM \(table) USING own WHERE ctid = \(location(of: row)) AND \(Self.isEntry)
-            AND (holds OR NOT $7::bool) RETURNING NOT holds AND \(Self.isWaiting) AS has_given_up)
-            SELECT \(PostgreSQLChannel.notification(next, name: "$3", number: "$4")) FROM gone WHERE has_given_up
-            """
+        """
+        DELETE FROM \(table) WHERE ctid = \(location(of: "$3::bytea")) AND \(Self.isEntry) AND (NOT $4::bool OR \(isHolding))
+        """
+    }
+
+    /// The parameters are the key, `ifWaiting`, and those of ``notificationOfOther``.
+    var passTurnText: String {
+        """
+        SELECT \(notificationOfOther)
+        WHERE NOT EXISTS (SELECT FROM \(table) WHERE \(isOfKey) AND \(Self.lasts) AND (\(Self.changing)) IS NULL)
+        AND (NOT $2::bool OR EXISTS (SELECT FROM \(table) WHERE ctid = \(location(of: "$5::bytea || convert_to($6::text, 'UTF8')"))))
+        """
     }
 
     /// The parameters are the queue and the request's row.
@@ -64,17 +71,24 @@ extension PostgreSQLStatements {
         "SELECT \(Self.order), holder \(waiters(in: "$1::bytea")) ORDER BY resource LIMIT \(Limits.reportedWaiters)"
     }
 
-    /// The parameters are arrays of the keys, the queues and the rows, and the lifetime, or 0 to renew nothing.
+    /// The parameters are arrays of the keys, the queues and the rows; the lifetime, or 0 to renew nothing; and the label.
+    ///
+    /// While an old snapshot is open, each renewal leaves a version of its row. So a renewal finds its row by location,
+    /// and reads the rows of other waiters only if the lock is free.
     var placesText: String {
         """
         WITH asked AS MATERIALIZED (
-        SELECT *, \(location(of: "key")) AS key_location, CASE WHEN $4::bigint > 0 THEN \(location(of: "entry")) END AS location
+        SELECT *, (SELECT owner FROM \(table) WHERE ctid = \(location(of: "key")) AND \(Self.lasts)) AS held_by,
+        CASE WHEN $4::bigint > 0 THEN \(location(of: "entry")) END AS location
         FROM unnest($1::bytea[], $2::bytea[], $3::bytea[]) AS asked (key, queue, entry)),
         renewed AS (UPDATE \(table) SET expires = \(entryEnd("$4")), fencing_token = -$4
-        FROM asked WHERE ctid = location AND \(Self.isEntry) AND \(Self.isWaiting))
-        SELECT encode(key, 'hex'), (SELECT owner FROM \(table) WHERE ctid = key_location AND \(Self.lasts)), NULL FROM asked
-        UNION ALL SELECT encode(queue, 'hex'), waiters::text, last FROM asked, LATERAL (
-        SELECT count(*) AS waiters, max(\(Self.order) COLLATE "C") AS last \(waiters(in: "queue", before: "entry || 'g'"))) counted
+        FROM asked WHERE ctid = location AND \(Self.isEntry)),
+        added AS (INSERT INTO \(table) (resource, owner, expires, fencing_token, holder)
+        SELECT entry, '', \(entryEnd("$4")), -$4, $5::text FROM asked WHERE $4 > 0 AND location IS NULL
+        ON CONFLICT (resource) DO NOTHING)
+        SELECT encode(key, 'hex'), held_by, NULL FROM asked
+        UNION ALL SELECT encode(queue, 'hex'), (SELECT count(*) \(waiters(in: "queue", before: "entry")))::text, NULL
+        FROM asked WHERE $4 = 0 OR held_by IS NULL
         """
     }
 }

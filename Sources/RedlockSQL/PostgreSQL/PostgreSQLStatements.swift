@@ -19,6 +19,7 @@ struct PostgreSQLStatements {
         case free
         case join
         case leave
+        case passTurn
         case ahead
         case waiters
         case places
@@ -82,11 +83,13 @@ struct PostgreSQLStatements {
         case .clear:
             changeOwn(Self.freed, if: "true") + "TABLE changed"
         case .free:
-            freeText
+            changeOwn(Self.freed) + "SELECT \(notificationOfOther) FROM changed"
         case .join:
             joinText
         case .leave:
             leaveText
+        case .passTurn:
+            passTurnText
         case .ahead:
             aheadText
         case .waiters:
@@ -177,15 +180,6 @@ struct PostgreSQLStatements {
 
     private static let freed = "owner = '', expires = 'epoch'"
 
-    /// The parameters are the key, the owner ID, the channel's name and number, the queue, and the request's order.
-    /// `OFFSET 0` keeps the server from looking for the first waiter twice.
-    private var freeText: String {
-        let message =
-            "SELECT * FROM (\(messageAfterRelease(in: "$5::bytea")) OFFSET 0) head (place) WHERE place <> $6::text"
-        return changeOwn(Self.freed)
-            + "SELECT \(PostgreSQLChannel.notification(message, name: "$3", number: "$4")) FROM changed"
-    }
-
     /// The batched form of ``Name/take`` and ``Name/free``, with arrays as parameters.
     ///
     /// The joins avoid comparing keys with `=`. With `=`, PostgreSQL could cache a full table scan as the query plan
@@ -243,7 +237,7 @@ struct PostgreSQLStatements {
     ///
     /// Other programs can confuse the test with savepoints or shared row locks, which leave other values in `xmax`.
     /// That affects only the time of the next attempt.
-    private static let changing = """
+    static let changing = """
         CASE WHEN xmax::text <> '0' AND xmax <> xmin AND NOT (
         SELECT txid_visible_in_snapshot(horizon + (redlock.xmax::text::bigint - horizon)::bit(32)::int, seen)
         FROM txid_current_snapshot() seen, txid_snapshot_xmax(seen) horizon) THEN 5 END

@@ -61,8 +61,13 @@ struct StoreQueueTests {
     }
 
     private static func ask(_ command: Command, over transport: BlockingTransport) async throws -> Answer {
+        try await ask([command], over: transport)
+    }
+
+    /// Returns the answer to the first command.
+    private static func ask(_ commands: [Command], over transport: BlockingTransport) async throws -> Answer {
         try await onOwnThread {
-            transport.send([command])
+            transport.send(commands)
             while true {
                 let event = try #require(transport.next(until: BootClock.nanoseconds + Nanoseconds.seconds(60).count))
                 if case .answers(let answers) = event, let answer = answers.first { return answer }

@@ -261,14 +261,13 @@ extension Comparison {
 
     /// Waits for the messages of one batch. One that should not have been sent shows with the next.
     private func hear(_ messages: [Channel.Message]) throws {
-        // PostgreSQL sends equal messages of one transaction once.
-        var distinct: Set<Channel.Message> = []
-        let expected = messages.filter { distinct.insert($0).inserted || subject.capabilities != .postgreSQL }
+        // PostgreSQL sends further messages to cover concurrent transactions, and equal ones of a transaction once.
+        let isExact = subject.capabilities != .postgreSQL
         var heard: [Channel.Message] = []
-        while heard.count < expected.count {
+        while isExact ? heard.count < messages.count : !Set(messages).isSubset(of: heard) {
             guard case .pushes(let pushes) = try next(of: transports[2]) else { continue }
             for case .message(let message, story.names[0]) in pushes { heard.append(message) }
         }
-        try require(heard == expected, "the subscriber hears \(heard), and by the model \(expected)")
+        try require(!isExact || heard == messages, "the subscriber hears \(heard), and by the model \(messages)")
     }
 }

@@ -109,7 +109,9 @@ extension Story {
         var (verb, entry) = (verbs[0], WaitQueue.Entry?.none)
         let waiter = WaitQueue.Entry(order: WaitQueue.Order(arrival: .seconds(1)), milliseconds: 600_000)
         guard random.next() % 4 > 0 else {
-            return names.map { Command(.keepPlace, key: $0, ownerID: .anonymous, entry: waiter) }
+            return names.indices.filter { $0 % 10 == 0 || !model.queues[$0].entries.isEmpty }.map {
+                Command(.keepPlace, key: names[$0], ownerID: .anonymous, entry: waiter)
+            }
         }
         return names.indices.compactMap { index in
             if index == 0 || random.next() % 25 == 0 {

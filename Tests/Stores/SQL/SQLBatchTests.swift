@@ -65,12 +65,12 @@ struct SQLBatchTests {
             places.map {
                 SQLCommandPlan(Command(.keepPlace, key: $0.key, ownerID: .anonymous, entry: entry), of: .mariaDB)
             })
-        #expect(batch.statements == [.places(places, renewing: true)])
+        #expect(batch.statements == [.places(places, renewingAs: "")])
         let holder = OwnerID(number: 7)
-        let held: [String?] = places[..<2].flatMap { [$0.key.hexadecimal, holder.description, nil] }
-        let queued: [String?] = places[1...].flatMap { [$0.queue.hexadecimal, "1", entry.order.description] }
+        let held: [String?] = places[1..<2].flatMap { [$0.key.hexadecimal, holder.description, nil] }
+        let queued: [String?] = [places[2].queue.hexadecimal, "1", nil]
         batch.recordSuccess([SQLResult(row: held + queued)])
-        #expect(batch.result == [.missing, .refused(owner: holder), .missing])
+        #expect(batch.result == [.missing, .refused(owner: holder), .refused(.waiter)])
     }
 
     @Test("No statement is joined across another one")

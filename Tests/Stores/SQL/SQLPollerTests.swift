@@ -39,13 +39,13 @@ struct SQLPollerTests {
         }
     }
 
-    @Test("Only a poll that finds the waiter's turn, or no entry, notifies", arguments: [Answer.granted, .missing])
-    func turn(answer: Answer) throws {
+    @Test("Only a poll that finds the waiter's turn notifies")
+    func turn() throws {
         let scene = Scene()
         let place = scene.wait(for: "a", ahead: 1)
         for other in [Answer.refused(ahead: 1), .failed(.other, "no"), .refused()] { try scene.poll { _ in other } }
         #expect(scene.takePushes() == [])
-        try scene.poll { _ in answer }
+        try scene.poll { _ in .granted }
         #expect(scene.takePushes() == [.message(.turn(place.entry.order), key: place.key)])
     }
 
