@@ -111,6 +111,32 @@ struct StoreQueueTests {
         await redlock.shutdown()
     }
 
+    #if PostgreSQL || MySQL
+    /// An owner ID that is left in the row would look like a grant to the same attempt's next transaction.
+    @Test("A request that a waiter keeps out leaves nothing in the lock's row", arguments: SQLStore.allCases)
+    func keptOut(on store: SQLStore) async throws {
+        let server = try await OtherStore.sql(store).start()
+        let redlock = try Redlock.forTest([server.url])
+        let lease = try await redlock.acquire("hot", ttl: Self.long, waitingUpTo: Self.long)
+        let other = try await Self.connect(to: server)
+        defer { other.end() }
+        try await Self.plant(
+            WaitQueue.Entry(order: WaitQueue.Order(arrival: .seconds(1)), milliseconds: 600_000), by: other)
+        await lease.release()
+        let attempts = ["hot", "idle"].map {
+            Command(.verb(.acquire(milliseconds: 60_000)), key: Array($0.utf8), ownerID: OwnerID(number: 3))
+        }
+        // Alone, and in one statement with another name.
+        for batch in [[attempts[0]], attempts] {
+            #expect(try await Self.ask(batch, over: other) == .refused())
+            let rows = try (server as? any LocalSQLServer)?.administrate(
+                "SELECT count(*) FROM redlock WHERE resource = 'hot' AND owner <> ''")
+            #expect(rows == "0")
+        }
+        await redlock.shutdown()
+    }
+    #endif
+
     @Test(
         "A free lock is kept for its first waiter, which passes its turn on if it gives up", arguments: OtherStore.all)
     func givingUp(on store: OtherStore) async throws {

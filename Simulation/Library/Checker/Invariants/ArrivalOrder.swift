@@ -44,9 +44,11 @@ struct ArrivalOrder: Monitor {
                 && $0.ticket < caller.ticket
         }
         let hasArrived =
-            run.now - max(caller.askedAt, answeredAt[[caller.client, caller.resource], default: 0]) > run.arrivalBound + run.transactionDelay
+            run.now - max(caller.askedAt, answeredAt[[caller.client, caller.resource], default: 0]) > run.arrivalBound
+            + run.transactionDelay
         let isEnding =
-            (caller.request.deadline - run.time(of: caller.client)).count < run.arrivalBound + run.transactionDelay || run.isHopeless(caller)
+            (caller.request.deadline - run.time(of: caller.client)).count < run.arrivalBound + run.transactionDelay
+            || run.isHopeless(caller)
         // Exclude requests for several resources. Such a request waits in only one queue, so requests for its other
         // resources may overtake it.
         return caller.phase == .waiting && isFirstInProcess && hasArrived && !isEnding
