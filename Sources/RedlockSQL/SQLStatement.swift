@@ -29,8 +29,8 @@ enum SQLStatement: Hashable, Sendable {
     case free(SQLPlace, ownerID: OwnerID)
     /// Adds or renews the request's queue entry, if `ifHolding` says correctly whether the key has this owner ID.
     case join(SQLPlace, ownerID: OwnerID, label: String, ifHolding: Bool)
-    /// Deletes the request's queue entry; if the request stays in the queue, only if the key has this owner ID. Reports
-    /// a changed row on success.
+    /// Deletes the request's queue entry; if the request stays in the queue, only if the key has this owner ID. For a
+    /// request that leaves, reports a changed row on success.
     case leave(SQLPlace, ownerID: OwnerID)
     /// Notifies the first waiter as ``free(_:ownerID:)`` does, if the key is free or being changed. With `ifWaiting`,
     /// only if the request has an entry.
@@ -100,6 +100,7 @@ struct SQLResult: Hashable, Sendable {
 
     /// Whether an acquire succeeded: it changed a row, and read back its own owner ID. The count of changed rows alone
     /// is not enough, because a trigger or a system-versioned table can report changes for a refused acquire.
+    /// So does MySQL for its check of the queue.
     var isTaken: Bool { changed > 0 && !row.isEmpty }
 
     subscript(column: Int) -> Int64? {

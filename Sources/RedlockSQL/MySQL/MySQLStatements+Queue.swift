@@ -35,9 +35,13 @@ extension MySQLStatements {
 
     private static let insertEntry = "INSERT INTO redlock (resource, owner, expires, fencing_token, holder)"
 
-    private static func entry(_ place: SQLPlace, label: String) -> String {
-        "\(literal(place.row)), '', \(end(place.lifetime - SQLPlace.backdating)), \(-place.lifetime), \(literal(label.utf8))"
+    /// Returns the SQL that sets the variables of ``entry(_:)``. With them, a batch of renewals is short, which matters
+    /// because MariaDB copies a statement's text into its binary log.
+    private static func prepareEntries(like place: SQLPlace, label: String) -> String {
+        "SET @end = \(end(place.lifetime - SQLPlace.backdating)), @label = \(literal(label.utf8))"
     }
+
+    private static func entry(_ place: SQLPlace) -> String { "\(literal(place.row)),'',@end,\(-place.lifetime),@label" }
 
     private static let renewEntry =
         "ON DUPLICATE KEY UPDATE "
@@ -47,8 +51,8 @@ extension MySQLStatements {
 
     static func join(_ place: SQLPlace, ownerID: OwnerID, label: String, ifHolding: Bool) -> [String] {
         [
-            checkHolder(of: place, is: ownerID),
-            "\(insertEntry) SELECT \(entry(place, label: label)) FROM DUAL WHERE @holds = \(ifHolding) \(renewEntry)",
+            checkHolder(of: place, is: ownerID), prepareEntries(like: place, label: label),
+            "\(insertEntry) SELECT \(entry(place)) FROM DUAL WHERE @holds = \(ifHolding) \(renewEntry)",
         ]
     }
 
@@ -66,11 +70,15 @@ extension MySQLStatements {
     }
 
     static func read(_ places: [SQLPlace], renewingAs label: String?) -> [String] {
-        let renewal = label.map { label in
-            "\(insertEntry) VALUES \(places.map { "(\(entry($0, label: label)))" }.joined(separator: ",")) \(renewEntry)"
+        let rows = places.lazy.map { "(\(entry($0)))" }
+        let renewal = label.map {
+            [
+                prepareEntries(like: places[0], label: $0),
+                "\(insertEntry) VALUES \(rows.joined(separator: ",")) \(renewEntry)",
+            ]
         }
         let counts = "SELECT LOWER(HEX(\(queue))), COUNT(*), 0 \(waiters(before: places)) GROUP BY 1"
-        return [renewal].compactMap(\.self) + holders(of: places.map(\.key)) + [counts]
+        return (renewal ?? []) + holders(of: places.map(\.key)) + [counts]
     }
 }
 #endif

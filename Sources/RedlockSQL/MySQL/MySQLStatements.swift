@@ -10,7 +10,8 @@ enum MySQLStatements {
     /// The session settings, which override the user's defaults.
     ///
     /// A wait for a row lock or a table lock (during a backup, for example) delays all commands of this client. So
-    /// these waits are limited to 1 s, the shortest timeout that the server allows.
+    /// these waits are limited to 1 s, the shortest timeout that the server allows. `group_concat_max_len` has room for
+    /// the queues of a full batch; see ``checkQueues(of:)``.
     static let settings = [
         "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED",
         """
@@ -88,7 +89,7 @@ enum MySQLStatements {
             acquire(
                 literal(key), values: "'\(ownerID)', \(end(milliseconds)), \(literal(label.utf8))",
                 isContended: isContended, place: place)
-                + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND owner = '\(ownerID)'"]
+                + ["SELECT 1 FROM redlock WHERE \(own(key, ownerID: ownerID))"]
         case .together(let changes):
             together(changes)
         case .extend(let key, let ownerID, let milliseconds):
