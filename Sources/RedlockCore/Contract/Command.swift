@@ -3,8 +3,11 @@
 package struct Command: Hashable, Sendable {
     package enum Operation: Hashable, Sendable {
         case verb(Verb)
-        /// Renew the ``Command/entry`` of an exclusive lock, if it is in the wait queue; see ``Standby``. The answer is
-        /// `refused`, with the holder's owner ID, if the entry is there and the lock is held. Otherwise it is `missing`.
+        /// Renew the ``Command/entry`` of an exclusive lock; see ``Standby``. Answers: `refused`, with the holder's owner
+        /// ID, or `missing` if the lock may be available.
+        ///
+        /// Redis also answers `missing` if the entry is gone, or the lock is free for another waiter. SQL and etcd add
+        /// the entry again, and refuse for that waiter.
         case keepPlace
         /// Store the value under the key, unless the stored version is equal or higher. The answer is `granted` in both
         /// cases. If `milliseconds` is nil, the key does not expire.

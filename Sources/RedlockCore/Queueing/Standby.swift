@@ -9,7 +9,8 @@
 /// | the holder whose expiry is known | wait |
 /// | another holder, for the first time | wait: the queue is moving, and that holder will probably release soon |
 /// | another holder, for the second time | attempt, to learn its expiry |
-/// | no holder, no entry, or an error | attempt |
+/// | a free lock that is kept for another waiter | as for another holder |
+/// | `missing`, or an error | attempt |
 ///
 /// A process renews many entries at the same instant, so that its transports can batch them.
 struct Standby: Sendable {
