@@ -436,11 +436,11 @@ struct FencingTests {
             }
             script.acquire(wait: .seconds(5), wallClock: 5_000)
             script.refuse(0...1)
-            script.reply(0...1, .missing)
+            script.answerReleases(0...1)
             awaitAttempt(2)
             script.reply(2, .tooLow(Limits.fencingProposal + excess))
             script.refuse(0...1, for: 1)
-            script.reply(0...1, .missing)
+            script.answerReleases(0...1)
             awaitAttempt(3)
             let above = Verb.acquire(milliseconds: 10_000, .fenced(proposedToken: Limits.fencingProposal + excess + 1))
             #expect((script.sent(0).last?.verb == above) == (excess == 0))

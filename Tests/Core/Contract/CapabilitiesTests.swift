@@ -7,8 +7,9 @@ import Testing
 struct CapabilitiesTests {
     private static let stores = [Capabilities.redis, .postgreSQL, .mariaDB, .etcd]
 
-    @Test("Only etcd has no wall clock to read")
+    @Test("Every store tells its time, but the keys of etcd do not depend on it")
     func clocks() {
-        #expect(Self.stores.map { $0.refusal(of: Command(asking: .clock)) == nil } == [true, true, true, false])
+        #expect(Self.stores.allSatisfy { $0.refusal(of: Command(asking: .clock)) == nil })
+        #expect(Self.stores.map(\.hasWallClock) == [true, true, true, false])
     }
 }

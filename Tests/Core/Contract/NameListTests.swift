@@ -57,7 +57,7 @@ struct NameListTests {
             script.acquire(wait: .seconds(100_000), names: ["a", "b"])
             func refuse() {
                 script.reply(0..<3, .refused(.name(1), milliseconds: 60_000))
-                script.reply(0..<3, .missing)
+                script.answerReleases(0..<3)
             }
             refuse()
             for node in 0..<3 { script.listening(node) }

@@ -162,9 +162,9 @@ struct KeptKeyTests {
             script.acquire(wait: .seconds(1), mode: .permit(0, of: 2))
             script.reply(0, .refused(.permitTaken(free: [false, false, true]), milliseconds: 5))
             script.reply(1...2, .refused(.permitTaken(free: [false, false, true]), milliseconds: 5))
-            script.reply(0...2, .missing)
+            script.answerReleases(0...2)
             script.advance(by: .seconds(1))
-            #expect(script.sent(1).count > 2 && !script.sent(1).contains { $0.mode == .permit(2, of: 2) })
+            #expect(script.asked[1] > 1 && !script.sent(1).contains { $0.mode == .permit(2, of: 2) })
         }
     }
 

@@ -92,15 +92,6 @@ struct PollingTests {
         }
     }
 
-    @Test("Without wait queues nothing is reserved, so the waiter keeps its fallback delay")
-    func withoutQueues() {
-        play(nodes: 1, stores: [.postgreSQL]) { script in
-            beginWaiting(script)
-            deny(0, script)
-            #expect(attempts(during: .milliseconds(999), script).isEmpty)
-        }
-    }
-
     @Test("A key that stays about to expire, as under a commit that hangs, is asked for less and less often")
     func hangingCommit() {
         play(nodes: 1, stores: [.postgreSQL]) { script in
@@ -114,6 +105,7 @@ struct PollingTests {
                 return (script.now - start).millisecondsRoundedUp
             }
             beginWaiting(script)
+            script.listening(0)
             _ = delay(afterReporting: 60_000)
             let delays = (1...30).map { _ in delay(afterReporting: 5) }
             #expect(delays.prefix(5) == [7, 10, 20, 40, 80])

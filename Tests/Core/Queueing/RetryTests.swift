@@ -83,14 +83,14 @@ struct RetryTests {
             script.acquire(wait: .seconds(60))
             for _ in 1...5 {
                 script.refuse(0)
-                script.reply(0, .missing)
+                script.answerReleases([0])
                 script.advance(to: try retry(script))
             }
             let ownerIDs = script.sent(0).filter { !$0.isRelease }.map(\.ownerID)
             #expect(ownerIDs.count == 6)
             #expect(Set(ownerIDs).count == 6)
             let released = script.sent(0).filter(\.isRelease).map(\.ownerID)
-            #expect(released == Array(ownerIDs.dropLast()))
+            #expect(released == [ownerIDs[0]], "a waiter releases nothing that was refused")
         }
     }
 
@@ -157,7 +157,7 @@ struct RetryTests {
             let lock = script.acquire(wait: .seconds(3_600), attempts: 3)
             for _ in 1...2 {
                 script.refuse(0)
-                script.reply(0, .missing)
+                script.answerReleases([0])
                 #expect(script.takeAnswers() == [])
                 script.advance(to: try retry(script))
             }

@@ -480,6 +480,11 @@ extension Script {
         for node in nodes { self.reply(node, reply) }
     }
 
+    /// The nodes answer the release that follows a refused attempt. A waiter sends none to a node that has refused it.
+    func answerReleases(_ nodes: some Sequence<Int>) {
+        for node in nodes where unanswered(node).first?.isRelease == true { reply(node, .missing) }
+    }
+
     /// The node answers that another client has the key, and for how long if the command asks for that.
     func refuse(_ node: Int, for milliseconds: Int64 = 60_000) {
         guard let command = nodes[node].unanswered.first else { return complain("node \(node) was asked nothing") }
