@@ -100,7 +100,7 @@ extension Redlock {
         /// hour. Up to 50% of jitter is added.
         ///
         /// Each poll also renews the caller's place in the nodes' wait queues. A dead waiter keeps its place for twice
-        /// this interval plus 0.5 s, and on etcd up to 3.5 s longer.
+        /// this interval plus 0.5 s, and on etcd a few seconds longer.
         public var fallbackDelay = Duration(Settings.standard.fallbackDelay)
 
         /// The maximum number of attempts per request; nil for no limit. Used by `redlock-sim live`, whose scenarios

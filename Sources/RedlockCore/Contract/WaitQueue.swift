@@ -4,8 +4,8 @@
 /// rule: *each request has a sort key (``Order``). A node grants only to the first waiter (the head), and notifies that
 /// waiter when the resource is free.*
 ///
-/// A waiter renews its entry with each attempt, or as a ``Standby``. If it stops doing so, the entry expires. A queue can only cause
-/// refusals, so losing a queue affects fairness, but never safety.
+/// A waiter renews its entry with each attempt, or as a ``Standby``. If it stops doing so, the entry expires. A queue
+/// can only cause refusals, so losing a queue affects fairness, but never safety.
 ///
 /// A request for several resources joins the queue of just one unavailable resource. So the request does not block the
 /// other resources while it waits.

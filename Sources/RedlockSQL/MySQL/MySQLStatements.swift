@@ -230,8 +230,8 @@ enum MySQLStatements {
     /// Returns the SQL for an acquire, in one of two forms:
     ///
     /// - Without `isContended`: a single statement, which locks the row even if another client holds the key.
-    /// - With `isContended`: statements that skip a row that another client is acquiring. They lock no row of a key that
-    ///   is held, because a waiter would keep it locked until its queue entry is committed.
+    /// - With `isContended`: statements that skip a row that another client is acquiring. For a waiter, they lock no
+    ///   row of a held key, which would stay locked until its queue entry is committed.
     ///
     /// - Parameter values: The SQL expressions for the owner ID, the expiry and the holder's label.
     private static func acquire(_ key: String, values: String, isContended: Bool, place: SQLPlace?) -> [String] {
