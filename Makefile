@@ -210,7 +210,7 @@ sim: redlock-sim
 	"$$sim" explore --depth 1; "$$sim" coverage Simulation/Scenarios/*/*.sim; "$$sim" cost; "$$sim" curves; .ci/checks/binomial "$$sim"; \
 	"$$sim" determinism --seeds 200; "$$sim" sweep --seeds $(SIM_SEEDS); \
 	"$$sim" sweep --profile fencing --seed 72000000 --seeds $(SIM_SEEDS); \
-	for profile in clock amnesia chaos operators rollout modes stores restarts tickets; do \
+	for profile in clock amnesia chaos operators rollout modes stores restarts tickets leaders; do \
 		"$$sim" determinism --profile $$profile --seeds 20; \
 		"$$sim" sweep --profile $$profile --seed 1000 --seeds 100; done
 

@@ -347,6 +347,8 @@ extension Redlock {
             try WaitScope.check()
             throw CancellationError()
         }
+        // The first renewal writes the announcement. If it fails, the lease is still valid, and the next one does.
+        if details.announcedText != nil { _ = try? await lease.extend() }
         do { try WaitScope.check() } catch {
             await lease.release()
             throw error

@@ -49,16 +49,19 @@ extension Redlock {
     /// - Throws: `RedlockError` with the code `unavailable` if too few nodes answer, or `invalidArgument` if the name
     ///   is empty, too long or reserved, or if several names are given.
     public func jobStatus(of resource: some ResourceConvertible) async throws(RedlockError) -> JobStatus? {
-        let resource = resource.lockResource
+        JobStatus(try await currentRecord(of: resource.lockResource))
+    }
+
+    /// Reads the record of a job, in which an attempt whose lease is gone has failed.
+    func currentRecord(of resource: Resource) async throws(RedlockError) -> JobRecord {
         var record = try await jobRecord(of: resource)
-        guard record.latest != nil || record.lastSkipped != nil else { return nil }
         if let latest = record.latest, latest.outcome == nil, try await !mayHold(resource, lease: latest.holder.lease) {
             // The lease is gone, but the attempt may have finished normally since the first read. So read the record
             // again before treating the attempt's process as dead.
             record = try await jobRecord(of: resource)
             if record.latest == latest { record.add(latest.afterLease) }
         }
-        return JobStatus(record)
+        return record
     }
 
     private func mayHold(_ resource: Resource, lease: String) async throws(RedlockError) -> Bool {
@@ -79,7 +82,8 @@ extension Redlock {
 }
 
 extension JobStatus {
-    fileprivate init(_ record: JobRecord) {
+    init?(_ record: JobRecord) {
+        guard record.latest != nil || record.lastSkipped != nil else { return nil }
         latest = record.latest.map(Attempt.init)
         running = record.latest?.outcome == nil ? latest : nil
         interrupted = record.latest?.outcome == .interrupted ? latest : nil

@@ -16,6 +16,8 @@ package struct LockReport: Hashable, Sendable {
     /// The whole value of the key, including all readers or permit holders. If ``nodes`` disagree about the kind of
     /// lock, the most common kind wins.
     package private(set) var key: StoredValue?
+    /// The announcement of the holder; nil unless the lock is held.
+    package private(set) var announcement: Announcement?
     /// The maximum time that this state can last if nobody extends, releases or acquires the lock. Keys without an
     /// expiry last `forever`.
     ///
@@ -82,6 +84,7 @@ package struct LockReport: Hashable, Sendable {
         }
         if !holders.isEmpty {
             state = .held
+            announcement = nodes.lazy.compactMap { keys[$0]?.announcement }.first
             remaining = time(until: { !quorum.isMetInOneList(by: $0) }, of: nodes)
         } else if !quorum.isMet(by: answering)
             || owners.contains(where: { quorum.isMetInOneList(by: $0.nodes.union(silent)) })

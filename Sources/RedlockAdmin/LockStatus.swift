@@ -108,6 +108,9 @@ public struct LockStatus: Hashable, Sendable {
     /// The holder. In the states `leftover`, `split` and `unclear`, this is the client that has keys on the largest
     /// number of nodes.
     public let owner: Owner?
+    /// The value that the holder announces as the leader; nil if there is none. It may have any characters, which
+    /// ``description`` escapes.
+    public let announcedValue: String?
     /// The holders: up to 256 for shared locks and semaphores. Empty if the lock is not held.
     public let holders: [Owner]
     /// The total number of holders, including any that ``holders`` omits.
@@ -158,6 +161,7 @@ extension LockStatus {
         state = report.state
         owner = report.value.map { Owner($0) }
         holders = report.holders.map { Owner($0) }
+        announcedValue = report.announcement?.text
         holderCount = report.holderCount
         waiters = report.waiters.map { Waiter($0) }
         if case .sharedHolders(let want, _) = report.key {
@@ -256,6 +260,7 @@ extension LockStatus: CustomStringConvertible {
         case .held:
             "'\(resource)' is held by \(who), \(time ?? "with no expiry"), on \(someNodes)"
                 + (hasWaitingWriter ? "; a writer is waiting, so new readers are refused" : "")
+                + (announcedValue.map { "; it announces '\($0.printable)'" } ?? "")
         case .reserved:
             "nobody holds '\(resource)'; it is reserved for \(waiters.first?.description ?? "a waiting client")"
         case .free: "'\(resource)' is free"

@@ -28,13 +28,14 @@ struct EtcdCommandPlan: Sendable {
         var successor: [UInt8]?
     }
 
-    /// What a renewal or a release writes for a lock with a minimum hold.
-    private struct HoldingValue {
+    /// What a renewal or a release writes for a lock with a minimum hold, or for a leader's announcement.
+    private struct NewValue {
         let value: [UInt8]
-        let leaseSeconds: Int64?
+        var hasHold = true
+        var leaseSeconds: Int64?
 
         func stored(for seconds: Int64, in context: Context) -> [UInt8] {
-            guard let date = context.date else { return value }
+            guard hasHold, let date = context.date else { return value }
             return value
                 + EtcdHold(seconds: seconds, leaseSeconds: leaseSeconds, date: date).stored(lease: context.lease)
         }
@@ -93,6 +94,7 @@ extension EtcdCommandPlan {
         case (.ask(.key), nil):
             self.init(
                 reading: command.key, at: EtcdKeys.lock(command.key), queue: EtcdPlace(command.key, client: client))
+        case (.ask(.holder), nil): self.init(readingHolderOf: command.key)
         case (.ask(.value), nil): self.init(reading: command.key, at: EtcdKeys.value(command.key))
         case (.write(let value, let milliseconds), nil):
             self.init(writing: value, to: command.key, seconds: milliseconds.map(Self.seconds))
@@ -131,7 +133,9 @@ extension EtcdCommandPlan {
         let ownerID = command.ownerID
         let storeKey = EtcdKeys.lock(key)
         let value = [UInt8]("\(ownerID) \(label)".utf8)
-        let holding = command.leaseTime.map { HoldingValue(value: value, leaseSeconds: Self.seconds(Int64($0))) }
+        let newValue =
+            command.leaseTime.map { NewValue(value: value, leaseSeconds: Self.seconds(Int64($0))) }
+            ?? command.announcement.map { NewValue(value: value + $0.stored.utf8, hasHold: false) }
         switch verb {
         case .acquire(let milliseconds, let acquisition):
             self.init(
@@ -149,7 +153,7 @@ extension EtcdCommandPlan {
                 return Self.answer(toRaise: response)
             }
         case .extend(let milliseconds):
-            let extend = Self(extending: key, ownerID: ownerID, seconds: Self.seconds(milliseconds), holding: holding)
+            let extend = Self(extending: key, ownerID: ownerID, seconds: Self.seconds(milliseconds), writing: newValue)
             guard let ticket = command.ticket else {
                 self = extend
                 return
@@ -163,13 +167,13 @@ extension EtcdCommandPlan {
             }
         case .repair(let milliseconds):
             self.init(
-                repairing: key, ownerID: ownerID, value: value, seconds: Self.seconds(milliseconds), holding: holding)
+                repairing: key, ownerID: ownerID, value: value, seconds: Self.seconds(milliseconds), writing: newValue)
         case .release(.nothing):
             self.init(releasingAt: EtcdPlace(key, entry: command.entry, client: client), ownerID: ownerID)
         case .release(.lock(let milliseconds)):
             let seconds = Self.seconds(milliseconds)
             self.init(key, seconds: seconds) { context in
-                let value = HoldingValue(value: value, leaseSeconds: nil).stored(for: seconds, in: context)
+                let value = NewValue(value: value, leaseSeconds: nil).stored(for: seconds, in: context)
                 return EtcdRequest.transaction(
                     if: Self.isHeld(storeKey, by: ownerID),
                     success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)],
@@ -239,12 +243,12 @@ extension EtcdCommandPlan {
     ///
     /// With a minimum hold, each renewal has a shorter TTL than the one before, but never an earlier expiry. So only
     /// the second condition applies.
-    private init(extending key: [UInt8], ownerID: OwnerID, seconds: Int64, holding: HoldingValue?) {
+    private init(extending key: [UInt8], ownerID: OwnerID, seconds: Int64, writing newValue: NewValue?) {
         let storeKey = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
             let isUnchanged = EtcdRequest.revision(of: storeKey, is: .less, revision: context.revision + 1)
-            let isNotLonger = holding == nil ? [Self.isNotLonger(storeKey, than: seconds)] : []
-            let value = holding?.stored(for: seconds, in: context)
+            let isNotLonger = newValue?.hasHold != true ? [Self.isNotLonger(storeKey, than: seconds)] : []
+            let value = newValue?.stored(for: seconds, in: context)
             return EtcdRequest.transaction(
                 if: Self.isHeld(storeKey, by: ownerID) + isNotLonger + [isUnchanged],
                 success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)],
@@ -253,22 +257,23 @@ extension EtcdCommandPlan {
             if result.succeeded { return .answer(.granted) }
             guard let pair = result.responses.first?.pair else { return .answer(.missing) }
             guard pair.ownerID == ownerID else { return .answer(.refused()) }
-            return Self.extend(pair, of: key, ownerID: ownerID, seconds: seconds, holding: holding)
+            return Self.extend(pair, of: key, ownerID: ownerID, seconds: seconds, writing: newValue)
         }
     }
 
     /// Returns the next try at extending a key that is ours.
     private static func extend(
-        _ pair: EtcdPair, of key: [UInt8], ownerID: OwnerID, seconds: Int64, holding: HoldingValue?
+        _ pair: EtcdPair, of key: [UInt8], ownerID: OwnerID, seconds: Int64, writing newValue: NewValue?
     ) -> Outcome {
-        let seconds = holding == nil ? max(seconds, EtcdLease.seconds(of: pair.lease)) : seconds
-        return .instead(EtcdCommandPlan(extending: key, ownerID: ownerID, seconds: seconds, holding: holding))
+        let seconds = newValue?.hasHold != true ? max(seconds, EtcdLease.seconds(of: pair.lease)) : seconds
+        return .instead(EtcdCommandPlan(extending: key, ownerID: ownerID, seconds: seconds, writing: newValue))
     }
 
-    private init(repairing key: [UInt8], ownerID: OwnerID, value: [UInt8], seconds: Int64, holding: HoldingValue?) {
+    private init(repairing key: [UInt8], ownerID: OwnerID, value: [UInt8], seconds: Int64, writing newValue: NewValue?)
+    {
         let storeKey = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
-            let value = holding?.stored(for: seconds, in: context) ?? value
+            let value = newValue?.stored(for: seconds, in: context) ?? value
             return EtcdRequest.transaction(
                 if: [EtcdRequest.isMissing(storeKey)],
                 success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)],
@@ -276,7 +281,7 @@ extension EtcdCommandPlan {
         } outcome: { result, _ in
             if result.succeeded { return .answer(.repaired) }
             guard let pair = result.responses.first?.pair, pair.ownerID == ownerID else { return .answer(.refused()) }
-            return Self.extend(pair, of: key, ownerID: ownerID, seconds: seconds, holding: holding)
+            return Self.extend(pair, of: key, ownerID: ownerID, seconds: seconds, writing: newValue)
         }
     }
 
@@ -372,6 +377,18 @@ extension EtcdCommandPlan {
         }
     }
 
+    private init(readingHolderOf key: [UInt8]) {
+        let request = EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.lock(key))])
+        self.init(key: key, request: { _ in request }) { result, date in
+            guard let pair = result.responses.first?.pair else { return .answer(.key(KeyReport())) }
+            let outcome: @Sendable (Nanoseconds?) -> Outcome = { remaining in
+                .answer(.key(remaining.map { KeyReport(stored: pair.value, remaining: $0) } ?? KeyReport()))
+            }
+            guard pair.hold == nil, pair.lease > 0 else { return Self.remaining(of: pair, at: date, outcome) }
+            return outcome(.seconds(EtcdLease.seconds(of: pair.lease) + EtcdLease.sharing))
+        }
+    }
+
     private init(reading key: [UInt8], at storeKey: [UInt8], queue: EtcdPlace? = nil) {
         let ranges =
             [EtcdRequest.range(storeKey), EtcdRequest.range(EtcdKeys.counter(key))]
@@ -384,12 +401,12 @@ extension EtcdCommandPlan {
             let counter = responses[1].pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
             let pair = responses[0].pair
             return Self.remaining(of: pair, at: date) { remaining in
-                var report = KeyReport(fencingCounter: counter)
+                var report = KeyReport()
                 if let pair, let remaining {
-                    report = KeyReport(
-                        value: StoredValue(pair.value), remaining: remaining, fencingCounter: counter,
-                        revision: pair.revision)
+                    report = KeyReport(stored: pair.value, remaining: remaining)
+                    report.revision = pair.revision
                 }
+                report.fencingCounter = counter
                 report.waiters = queue.map { responses[2].pairs.compactMap($0.waiter) } ?? []
                 return .answer(.key(report))
             }

@@ -4,12 +4,18 @@ internal import RedlockCore
 internal import RedlockIO
 
 /// The subscription connection to one etcd cluster. It watches this client's turn keys for deletion; see ``EtcdPlace``.
+/// For a follower, it also watches the lock's key.
 final class EtcdListener {
+    /// The maximum number of watched leaders. Each takes a connection, because the JSON gateway has one watch for each
+    /// stream. Further followers poll.
+    static let watchedLeaders = 16
+
     private let session: EtcdSession
     /// The prefix of this client's turn keys.
     private let turns: [UInt8]
     private let handler: (ConnectionEvent) -> Void
     private var isOpen = false
+    private var leaderWatches: [[UInt8]: EtcdSession] = [:]
     /// The confirmations of subscribe and unsubscribe calls, buffered until ``flush()``.
     private var answers: [Push] = []
 
@@ -25,7 +31,10 @@ final class EtcdListener {
         }
     }
 
-    func close() { session.close() }
+    func close() {
+        session.close()
+        for watch in exchange(&leaderWatches, with: [:]).values { watch.close() }
+    }
 
     private func end(_ failure: EtcdFailure) {
         isOpen = false
@@ -51,9 +60,30 @@ final class EtcdListener {
         }
     }
 
-    /// Confirms a subscription or its end. No request is sent, because the watch covers all requests of this client.
-    func take(_ isWanted: Bool) {
-        if isOpen { answers.append(isWanted ? .subscribed : .unsubscribed) }
+    /// Confirms a subscription or its end. Waiters need no request, because one watch covers all turns of this client.
+    func take(_ isWanted: Bool, key: [UInt8], topic: Channel.Topic) {
+        guard isOpen else { return }
+        answers.append(isWanted ? .subscribed : .unsubscribed)
+        guard topic == .leader else { return }
+        leaderWatches.removeValue(forKey: key)?.close()
+        if isWanted, leaderWatches.count < Self.watchedLeaders { watchLeader(of: key) }
+    }
+
+    /// Notifies when the watch has begun, and at each change of the lock's value. A renewal writes the same value again.
+    private func watchLeader(of key: [UInt8]) {
+        let watch = session.copy()
+        leaderWatches[key] = watch
+        var lastValue: [UInt8]?
+        watch.follow("/v3/watch", request: EtcdRequest.watch(EtcdKeys.lock(key))) { [self] part in
+            guard part["canceled"] == nil else {
+                return end(EtcdFailure(text: "etcd cancelled the watch on a leader", kind: .unreachable))
+            }
+            let value = part.elements(of: "events").last?["kv"]?.bytes("value")
+            guard exchange(&lastValue, with: value) != value || value == nil else { return }
+            handler(.pushes([.message(.leaderChanged, key: key)]))
+        } ended: { [self] in
+            end($0)
+        }
     }
 
     func flush() {

@@ -102,6 +102,8 @@ enum EtcdRequest {
         ])
     }
 
+    static func watch(_ key: [UInt8]) -> JSON { .record(["create_request": .record(["key": encoded(key)])]) }
+
     private static func encoded(_ bytes: [UInt8]) -> JSON { .string(Base64.encode(bytes)) }
 }
 

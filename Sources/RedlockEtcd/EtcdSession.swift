@@ -53,6 +53,9 @@ final class EtcdSession {
         server = other.server
     }
 
+    /// Returns a session with the same member and auth token, whose requests can be cancelled separately.
+    func copy() -> EtcdSession { EtcdSession(client, beside: self) }
+
     /// Whether the client authenticates as a user. A client without a user works only if the cluster does not check
     /// permissions.
     var hasUser: Bool { user != nil }

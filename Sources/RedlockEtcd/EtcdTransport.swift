@@ -147,9 +147,9 @@ package final class EtcdTransport: Transport {
         for node in nodes { self.nodes[node].connections.current?.take(plan) }
     }
 
-    package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
+    package func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic, at node: Int) {
         isUnflushed = true
-        nodes[node].listener?.take(isWanted)
+        nodes[node].listener?.take(isWanted, key: key, topic: topic)
     }
 
     package func flush() {

@@ -58,7 +58,9 @@ package final class BlockingTransport: @unchecked Sendable {
         return result.wait(atMost: Nanoseconds.seconds(10).count) { $0 } ?? nil
     }
 
-    package func subscribe(to key: [UInt8]) { loop.perform { self.transport.subscribe(true, to: key, at: 0) } }
+    package func subscribe(to key: [UInt8], topic: Channel.Topic) {
+        loop.perform { self.transport.subscribe(true, to: key, topic: topic, at: 0) }
+    }
 
     package func end() {
         loop.perform {

@@ -154,8 +154,8 @@ package final class CredentialRefresher: Transport {
     package func use(_ credentials: Secret, at node: Int) { base.use(credentials, at: node) }
     package func stopListening(_ node: Int) { base.stopListening(node) }
     package func send(_ command: Command, to nodes: NodeSet) { base.send(command, to: nodes) }
-    package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
-        base.subscribe(isWanted, to: key, at: node)
+    package func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic, at node: Int) {
+        base.subscribe(isWanted, to: key, topic: topic, at: node)
     }
     package func flush() { base.flush() }
 }

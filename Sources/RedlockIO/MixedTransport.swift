@@ -65,9 +65,9 @@ package final class MixedTransport: Transport {
         }
     }
 
-    package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
+    package func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic, at node: Int) {
         isUnflushed = true
-        self[node].subscribe(isWanted, to: key, at: node)
+        self[node].subscribe(isWanted, to: key, topic: topic, at: node)
     }
 
     package func flush() {

@@ -17,7 +17,7 @@ package enum ConnectionEvent {
 /// Manages the connections to all nodes. This protocol separates the store-independent part of the client (the driver)
 /// from the code for Redis, SQL or etcd.
 ///
-/// Each node has one connection for commands, and one for subscriptions while requests are waiting. The driver may open
+/// Each node has one connection for commands, and one for subscriptions while it has waiters or followers. The driver may open
 /// a few more connections, and select one of them for commands.
 ///
 /// A connection starts with a handshake, answers commands in order, and ends with one final event.
@@ -51,7 +51,7 @@ package protocol Transport: AnyObject {
 
     /// Subscribes to a key's channel, or unsubscribes if `isWanted` is false. The command is buffered for the node's
     /// subscription connection.
-    func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int)
+    func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic, at node: Int)
 
     /// Sends all buffered commands, with one write per connection. Called at the end of every loop iteration.
     func flush()

@@ -40,9 +40,13 @@ extension StoredKeys {
             return (answer, answer == .granted ? .counterRaised(owner: held(resources[0])) : .nothing)
         case .extend(let milliseconds):
             guard !isForeign else { return (.refused(), .nothing) }
-            return isGone ? (.missing, .nothing) : prolong(entry(milliseconds), resources: resources)
+            guard !isGone else { return (.missing, .nothing) }
+            defer { announce(command.announcement, resource: resources[0]) }
+            return prolong(entry(milliseconds), resources: resources)
         case .repair(let milliseconds):
-            return isForeign ? (.refused(), .nothing) : prolong(entry(milliseconds), resources: resources)
+            guard !isForeign else { return (.refused(), .nothing) }
+            defer { announce(command.announcement, resource: resources[0]) }
+            return prolong(entry(milliseconds), resources: resources)
         case .release(.nothing): return release(command, resources: resources, at: wall)
         case .release(.lock(let milliseconds)):
             if isGone || isForeign { return (isGone ? .missing : .refused(), .nothing) }
@@ -50,6 +54,15 @@ extension StoredKeys {
             return (.granted, .left)
         case .release(.ticket), nil: preconditionFailure("\(command.operation) is no command for this key")
         }
+    }
+
+    /// Adds the announcement to the caller's key. A server that is out of memory still renews the key without it.
+    private mutating func announce(_ announcement: Announcement?, resource: Int) {
+        guard let announcement, let entry = held(resource), entry.announcement != announcement, memoryError == nil
+        else { return }
+        recordChange(resource)
+        keys[resource]?.announcement = announcement
+        published.append((resource, .leaderChanged))
     }
 
     /// Gives the ticket's key to the adopter and extends it, or hands the key back.
@@ -81,6 +94,7 @@ extension StoredKeys {
             if isOurs {
                 forget(resource)
                 deleted = deleted ?? entry
+                if entry?.announcement != nil { published.append((resource, .leaderChanged)) }
             }
             afterRelease(command, resource: resource, isDeleted: isOurs, at: wall)
         }

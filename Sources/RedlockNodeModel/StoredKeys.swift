@@ -15,6 +15,7 @@ package struct StoredKeys: Sendable {
         /// The expiry, in milliseconds of the node's wall clock. The key expires once the clock is past this value.
         package var expiresAt: Int64
         package var origin: Origin
+        package var announcement: Announcement?
 
         package init(ownerID: OwnerID, expiresAt: Int64, origin: Origin) {
             self.ownerID = ownerID
@@ -298,6 +299,7 @@ extension StoredKeys {
             guard loadScript(of: command) else { return (Self.unknownScript, .nothing) }
             return executeOnSharedHolders(command, origin: origin, resource: resource, at: Self.wall(reading))
         case .ask(.key): return (.key(report(resource, at: Self.wall(reading))), .nothing)
+        case .ask(.holder): return (.key(holder(of: resource, at: Self.wall(reading))), .nothing)
         case .ask, .write, .replaceMarker: preconditionFailure("this command must be handled by the server model")
         }
     }
@@ -308,7 +310,7 @@ extension StoredKeys {
         let kind: Script.Kind
         switch command.verb {
         case .acquire(_, let form) where form != .plain: kind = .acquire
-        case .extend where command.ticket == nil: kind = .extend
+        case .extend where command.ticket == nil && command.announcement == nil: kind = .extend
         case .repair where isShared: kind = .extend
         case .raise: kind = .raise
         case .release(.nothing): kind = .release
@@ -320,6 +322,14 @@ extension StoredKeys {
         return !hasScripts || scripts.contains(script)
     }
 
+    /// Reports only the value of a key, and its expiry.
+    private func holder(of resource: Int, at wall: Int64) -> KeyReport {
+        guard let entry = keys[resource] else { return KeyReport() }
+        var report = KeyReport(stored: value(of: entry).utf8, remaining: .milliseconds(entry.expiresAt - wall))
+        report.announcement = entry.announcement
+        return report
+    }
+
     /// Reports the state of a key. The report has no holder labels, because this model does not store them.
     private func report(_ resource: Int, at wall: Int64) -> KeyReport {
         var report = KeyReport()
@@ -329,6 +339,7 @@ extension StoredKeys {
             report = KeyReport(
                 stored: value(of: entry).utf8, sharedHolders: listed, remaining: .milliseconds(entry.expiresAt - wall))
             if case .sharedHolders = report.value { report.holderCount = live.count }
+            report.announcement = entry.announcement
         }
         report.waiters = queues[resource].entries.prefix(Limits.reportedWaiters).filter { $0.counts(at: wall) }.map(
             \.waiter)

@@ -64,7 +64,7 @@ extension Answer {
         switch question {
         case .clock: self = Self.clock(of: replies[0])
         case .key: self = Self.key(of: replies)
-        case .value: self = Self.key(of: replies + [.null, .null, .null])
+        case .holder, .value: self = Self.key(of: replies + [.null, .null, .null])
         case .identity, .persistence:
             do { self = .identity(try ServerInfoReader.handshake(replies)) } catch {
                 self = .failed(.other, error.reason)
@@ -136,7 +136,7 @@ extension Question {
         case .identity: ServerInfoReader.probeReplies
         case .persistence: ServerInfoReader.probeReplies + ServerInfo.Persistence.commands.count
         case .key: 4
-        case .value: 2
+        case .holder, .value: 2
         }
     }
 }

@@ -73,6 +73,11 @@ package struct CommandFormatter {
             add(String(milliseconds))
         case .release(.ticket):
             addPass(of: command, from: command.ownerID, to: command.ticket!, milliseconds: 0)
+        case .extend(let milliseconds) where command.announcement != nil,
+            .repair(let milliseconds) where command.announcement != nil:
+            add(Script.announce, keys: names, for: command)
+            add(command.ownerID, label: (label.isEmpty ? [0x20] : label) + (command.announcement?.stored ?? "").utf8)
+            add([String(milliseconds), command.setsKey ? "repair" : ""])
         case .extend(let milliseconds):
             if let ticket = command.ticket {
                 return addPass(of: command, from: ticket, to: command.ownerID, milliseconds: milliseconds)
@@ -237,7 +242,7 @@ package struct CommandFormatter {
             case .persistence:
                 ServerInfoReader.probe(markerKey: keys.marker) + ServerInfo.Persistence.commands.map(\.words)
             case .key: Self.questions(about: command.key)
-            case .value: [["GET"].words + [command.key], ["PTTL"].words + [command.key]]
+            case .holder, .value: [["GET"].words + [command.key], ["PTTL"].words + [command.key]]
             }
         return commands.map { format($0) }
     }
@@ -251,9 +256,11 @@ package struct CommandFormatter {
         ]
     }
 
-    /// Encodes `SUBSCRIBE` for this process's notification channel for a key, or `UNSUBSCRIBE` if `isWanted` is false.
-    package mutating func format(subscription isWanted: Bool, to key: [UInt8]) -> [UInt8] {
-        let channel = Channel.name(of: key) + " \(keys.ownChannel)".utf8
+    /// Encodes `SUBSCRIBE` for a notification channel of a key, or `UNSUBSCRIBE` if `isWanted` is false.
+    package mutating func format(subscription isWanted: Bool, to key: [UInt8], topic: Channel.Topic = .turns)
+        -> [UInt8]
+    {
+        let channel = Channel.name(of: key) + keys.channelSuffix(of: topic).utf8
         return format([isWanted ? "SUBSCRIBE" : "UNSUBSCRIBE"].words + [channel])
     }
 

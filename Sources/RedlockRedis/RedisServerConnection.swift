@@ -114,8 +114,8 @@ final class RedisServerConnection {
         for part in formatter.parts(of: keys.tagged(command)) { write(part, mayFollow: !command.setsKey) }
     }
 
-    func subscribe(_ isWanted: Bool, to key: [UInt8]) {
-        if isOpen { write(formatter.format(subscription: isWanted, to: keys.tag + key)) }
+    func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic) {
+        if isOpen { write(formatter.format(subscription: isWanted, to: keys.tag + key, topic: topic)) }
     }
 
     /// Sends AUTH with new credentials, because managed servers close a connection when its token expires. If the

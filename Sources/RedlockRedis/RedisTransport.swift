@@ -151,8 +151,8 @@ package final class RedisTransport: Transport {
         }
     }
 
-    package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
-        nodes[node].listener?.subscribe(isWanted, to: key)
+    package func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic, at node: Int) {
+        nodes[node].listener?.subscribe(isWanted, to: key, topic: topic)
         unflushed.insert(node)
     }
 

@@ -50,7 +50,7 @@ extension SQLCommandPlan {
             let write = SQLStatement.write(key: command.key, value, milliseconds: milliseconds ?? Self.endlessTime)
             self.init(command.key, statements: [write]) { _ in .granted }
             newKey = command.key
-        case .ask(.value): self = .holder(of: command.key)
+        case .ask(.holder), .ask(.value): self = .holder(of: command.key)
         case .ask(.clock): self.init(statements: [.clock]) { .clock(microseconds: $0[0][0]) }
         case .replaceMarker(let text, let old):
             self.init(statements: [.replaceMarker(text, insteadOf: old ?? "")]) {
@@ -67,6 +67,9 @@ extension SQLCommandPlan {
         let key = command.key
         let ownerID = command.ownerID
         let state = SQLStatement.state(key: key)
+        let announce = command.announcement.map {
+            [SQLStatement.pass(key: key, ownerID: ownerID, to: ownerID, label: label + $0.stored)]
+        }
         switch verb {
         case .acquire(let milliseconds, .plain):
             // Most keys are free, so try a single cheap statement first. If the key is not acquired, `followUp` tries
@@ -94,11 +97,11 @@ extension SQLCommandPlan {
             }
         case .extend(let milliseconds):
             let pass = command.ticket.map { [SQLStatement.pass(key: key, ownerID: $0, to: ownerID, label: label)] }
-            self.init(extending: command, by: milliseconds, after: pass ?? [])
+            self.init(extending: command, by: milliseconds, after: pass ?? announce ?? [])
         case .repair(let milliseconds):
             let acquire = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true, place: nil)
-            self.init(extending: command, by: milliseconds, after: [acquire])
+            self.init(extending: command, by: milliseconds, after: [acquire] + (announce ?? []))
         case .release(.nothing): self.init(releasing: command, label: label, notifies: notifies)
         case .release(.ticket):
             let ticket = command.ticket!
@@ -183,7 +186,8 @@ extension SQLCommandPlan {
     /// Another process may be renewing the same lease. Until that renewal commits, the key may look expired, and our
     /// update changes nothing. So the plan retries if the key has our owner ID but was not extended.
     ///
-    /// - Parameter first: The statement that gives the key our owner ID, for a repair or an adopter.
+    /// - Parameter first: The statements that give the key our owner ID, for a repair or an adopter, or an
+    ///   announcement.
     private init(extending command: Command, by milliseconds: Int64, after first: [SQLStatement]) {
         let key = command.key
         let extend = SQLStatement.extend(key: key, ownerID: command.ownerID, milliseconds: milliseconds)
@@ -229,11 +233,12 @@ extension SQLCommandPlan {
     }
 
     /// Creates a plan that reads a waiter's place. Answers: `granted` if it is the waiter's turn, and otherwise
-    /// `refused`, with the number of waiters ahead.
+    /// `refused`, with the holder and the number of waiters ahead.
     init(polling place: SQLPlace) {
         self.init(place.key, statements: [.places([place], renewingAs: nil)]) { results in
             let state = SQLPlace.State(results[0])
-            return state.holder == nil && state.ahead == 0 ? .granted : .refused(ahead: state.ahead)
+            return state.holder == nil && state.ahead == 0
+                ? .granted : .refused(owner: state.holder ?? .anonymous, ahead: state.ahead)
         }
     }
 

@@ -2,7 +2,8 @@ internal import RedlockCore
 internal import RedlockIO
 
 /// Emulates subscriptions where the server cannot provide them: polls this client's places in the wait queues, and
-/// reports a request's turn as if the server had published it.
+/// reports a request's turn as if the server had published it. For a follower, it polls the holder as often as for a
+/// standby, and reports a change.
 final class SQLPoller {
     /// The pause that each polled key adds before the next poll, in nanoseconds. Many keys that have just begun to wait
     /// would otherwise keep the server busy.
@@ -16,6 +17,9 @@ final class SQLPoller {
     private let handler: (ConnectionEvent) -> Void
     /// The waiting request for each subscribed key, if any. A process has at most one at the nodes.
     private var waiters: [[UInt8]: Waiter] = [:]
+    /// The holder that the last poll has found, for each key with a follower; `anonymous` for none.
+    private var leaders: [[UInt8]: OwnerID] = [:]
+    private var nextLeaderPoll: Int64 = 0
     private var subscribed: Set<[UInt8]> = []
     /// The confirmations of subscriptions, buffered until ``flush()``.
     private var confirmations: [Push] = []
@@ -33,13 +37,18 @@ final class SQLPoller {
     }
 
     /// The time of the next poll; nil if nobody waits or a poll is in flight.
-    var deadline: Int64? { unanswered.isEmpty && nextPoll < .max ? max(nextPoll, pauseEnd) : nil }
+    var deadline: Int64? {
+        let next = leaders.isEmpty ? nextPoll : min(nextPoll, nextLeaderPoll)
+        return unanswered.isEmpty && next < .max ? max(next, pauseEnd) : nil
+    }
     var hasWork: Bool { !confirmations.isEmpty }
 
-    func subscribe(_ isWanted: Bool, to key: [UInt8]) {
-        if isWanted {
+    func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic) {
+        if isWanted { confirmations.append(.subscribed) }
+        if topic == .leader {
+            leaders[key] = isWanted ? .anonymous : nil
+        } else if isWanted {
             subscribed.insert(key)
-            confirmations.append(.subscribed)
         } else {
             subscribed.remove(key)
             waiters[key] = nil
@@ -84,15 +93,29 @@ final class SQLPoller {
                 nextPoll = min(nextPoll, waiter.pace.due)
             }
         }
+        if nextLeaderPoll <= now {
+            unanswered += leaders.keys.map { SQLPlace($0) }
+            nextLeaderPoll = now + PollingPace.intervals.upperBound
+        }
         pauseEnd = now + Int64(unanswered.count) * Self.pauseForEachKey
         return unanswered.map(SQLCommandPlan.init(polling:))
     }
 
     func handle(_ event: ConnectionEvent, at now: Int64) {
         guard case .answers(let answers) = event else { return handler(event) }
-        let pushes = zip(unanswered, answers).compactMap { record(poll: $1, of: $0, at: now) }
+        let pushes = zip(unanswered, answers).compactMap { place, answer in
+            place.entry.order == .last
+                ? record(leader: answer, of: place.key) : record(poll: answer, of: place, at: now)
+        }
         unanswered.removeFirst(answers.count)
         if !pushes.isEmpty { handler(.pushes(pushes)) }
+    }
+
+    private func record(leader answer: Answer, of key: [UInt8]) -> Push? {
+        let holder: OwnerID = if case .refused(_, _, let owner, _) = answer { owner } else { .anonymous }
+        guard answer.errorKind == nil, let earlier = leaders[key], earlier != holder else { return nil }
+        leaders[key] = holder
+        return .message(.leaderChanged, key: key)
     }
 
     /// Plans the next poll, and returns the notification if it is the request's turn.

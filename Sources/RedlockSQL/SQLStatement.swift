@@ -15,7 +15,7 @@ enum SQLStatement: Hashable, Sendable {
     case extend(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
     /// Sets the key's expiry to `milliseconds` from now if the key has this owner ID. Reports a changed row on success.
     case shorten(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
-    /// Gives the key another owner ID and label if it has this owner ID. Keeps the expiry.
+    /// Gives the key another owner ID or label if it has this owner ID, and notifies the followers. Keeps the expiry.
     case pass(key: [UInt8], ownerID: OwnerID, to: OwnerID, label: String)
     /// Raises the fencing counter to `token` if the key has this owner ID and the counter is lower. Reports a changed
     /// row on success. With `followsAcquire`, it directly follows a contended acquire, and locks no row if that was refused.

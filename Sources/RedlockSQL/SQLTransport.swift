@@ -15,7 +15,8 @@ package final class SQLTransport: Transport {
         var commandOrder = AddressOrder()
         /// The address order for subscriptions. In a shared order, their dials in progress would look like failures.
         var listenerOrder = AddressOrder()
-        var subscriptions = 0
+        /// The number of subscribed topics of each key. They share the key's channel.
+        var topics: [[UInt8]: Int] = [:]
         /// Polls for releases over the `listener` connection, if that connection does not support subscriptions.
         var poller: SQLPoller?
     }
@@ -86,7 +87,7 @@ package final class SQLTransport: Transport {
         }
         nodes[node].listener = listener
         nodes[node].poller = poller
-        nodes[node].subscriptions = 0
+        nodes[node].topics = [:]
         listener.open()
     }
 
@@ -114,11 +115,16 @@ package final class SQLTransport: Transport {
         }
     }
 
-    package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
-        if let poller = nodes[node].poller { return poller.subscribe(isWanted, to: key) }
-        nodes[node].subscriptions += isWanted ? 1 : -1
-        let isSkipped = isWanted && nodes[node].subscriptions > Self.subscriptions
-        nodes[node].listener?.take(isSkipped ? .skippedSubscription : .subscription(isWanted, to: key))
+    package func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic, at node: Int) {
+        if let poller = nodes[node].poller { return poller.subscribe(isWanted, to: key, topic: topic) }
+        let topics = nodes[node].topics[key, default: 0] + (isWanted ? 1 : -1)
+        nodes[node].topics[key] = topics > 0 ? topics : nil
+        if !isWanted {
+            if topics <= 0 { nodes[node].listener?.take(.subscription(false, to: key)) }
+        } else {
+            let isSkipped = topics > 1 || nodes[node].topics.count > Self.subscriptions
+            nodes[node].listener?.take(isSkipped ? .skippedSubscription : .subscription(true, to: key))
+        }
     }
 
     package func flush() {

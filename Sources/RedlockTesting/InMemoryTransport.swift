@@ -105,8 +105,8 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
         for node in nodes { add(.command(command, on: key), node: node, kind: .commands) }
     }
 
-    func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
-        add(.subscribe(isWanted, channel: Channel.name(of: key)), node: node, kind: .subscriptions)
+    func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic, at node: Int) {
+        add(.subscribe(isWanted, channel: topic.channel(of: key)), node: node, kind: .subscriptions)
     }
 
     private func add(_ request: Request, node: Int, kind: Kind) {
@@ -218,7 +218,8 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
                 }
                 output.answers.append(command.verb == nil ? state.labelled(answer, key: key, node: node) : answer)
                 for (message, name) in published {
-                    let listeners = state.nodes[node].subscribers[Channel.name(of: name)]?.compactMap(\.transport) ?? []
+                    let listeners =
+                        state.nodes[node].subscribers[message.topic.channel(of: name)]?.compactMap(\.transport) ?? []
                     output.messages.append((message, name, listeners))
                 }
             case .subscribe(let isWanted, let channel):
@@ -274,6 +275,10 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
             }
         }
     }
+}
+
+extension Channel.Topic {
+    fileprivate func channel(of key: [UInt8]) -> [UInt8] { key + [self == .leader ? 1 : 0] }
 }
 
 extension InMemoryNodes.State {

@@ -15,12 +15,30 @@ public import Redlock
 ///
 /// Leases and events use this clock, including `Lease.remaining` and `Lease.isValid`. `Task.sleep` does not.
 public final class ManualClock: Sendable {
-    package let time = ManualTime()
+    package let time: ManualTime
     /// The maximum value of `time`, in nanoseconds. The clock cannot be advanced further.
     private let end: Int64
+    /// The milliseconds since 1970 at which the clock may start. It can advance by 50 years, and clients take a node's
+    /// time from 2100 on for an error.
+    private static let starts: Range<Int64> = 315_532_800_000..<2_524_608_000_000
 
     /// Creates a clock that does not move until it is advanced. For schedules, it shows Tuesday, 2023-11-14, 22:30 UTC.
-    public init() {
+    public convenience init() { self.init(ManualTime()) }
+
+    /// Creates a clock that shows `start` to schedules, so that a test reaches a date at once.
+    ///
+    /// ```swift
+    /// let clock = ManualClock(startingAt: Redlock.Timestamp("2027-03-28T00:30Z")!)  // Summer time begins at 01:00Z.
+    /// ```
+    ///
+    /// - Parameter start: A time from 1980 to 2049.
+    public convenience init(startingAt start: Redlock.Timestamp) {
+        precondition(Self.starts.contains(start.millisecondsSince1970), "a manual clock must start from 1980 to 2049")
+        self.init(ManualTime(wallMicroseconds: start.millisecondsSince1970 * 1_000))
+    }
+
+    private init(_ time: ManualTime) {
+        self.time = time
         end = time.nanoseconds + Duration.longestInMemory.limitedNanoseconds
     }
 

@@ -46,6 +46,9 @@ package final class ManualTime: TimeSource {
 
     package init() {}
 
+    /// Creates a clock whose wall clock shows this time.
+    package init(wallMicroseconds: Int64) { state.withLock { $0.wallLead = wallMicroseconds - $0.now / 1_000 } }
+
     package var nanoseconds: Int64 { state.withLock { $0.now } }
     package var wallMicroseconds: Int64 { state.withLock { $0.now / 1_000 + $0.wallLead } }
 

@@ -237,6 +237,25 @@ struct CheckerTests {
                 story.giveBack(0, attempt, at: 150)
             }
         case .progress: pair { if $1 { $0.add(.failure(.progress, "client 0 is due again and again"), at: 100) } }
+        case .leader:
+            pair { story, isBroken in
+                story.follow()
+                let attempt = story.hold(0, at: 100, until: 2_078, token: 5)
+                story.show(attempt, of: 0, token: 5, at: 101)
+                story.giveBack(0, attempt, at: 200)
+                if !isBroken { story.add(.toldOfLeader(client: 1, resource: 0, .noLeader, attempt: -1), at: 201) }
+            }
+        case .termOrder:
+            pair { story, isBroken in
+                story.follow()
+                for (client, start) in [(0, 100), (1, 200)] as [(Int, Int64)] {
+                    let attempt = story.hold(client, at: start, until: 2_000, token: start)
+                    story.show(attempt, of: client, token: start, at: start + 1)
+                    story.giveBack(client, attempt, at: start + 99)
+                }
+                if isBroken { story.show(0, of: 0, token: 100, at: 299) }
+                story.add(.toldOfLeader(client: 1, resource: 0, .noLeader, attempt: -1), at: 300)
+            }
         case .canary: pair { if $1 { $0.add(.failure(.canary, ""), at: 100) } }
         }
     }

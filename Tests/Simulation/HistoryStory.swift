@@ -1,5 +1,4 @@
-import RedlockCore
-
+@testable import RedlockCore
 @testable import RedlockSimulation
 
 /// A history written by hand, with three nodes, two clients and one resource. Times are in milliseconds.
@@ -82,6 +81,18 @@ struct HistoryStory {
         add(.releasing(caller: caller), at: milliseconds)
         for node in 0..<3 { release(caller, attempt, node, at: milliseconds) }
         add(.released(caller: caller), at: milliseconds)
+    }
+
+    mutating func follow() {
+        schedule.options.hasFollowers = true
+        schedule.options.fencedClients = 2
+    }
+
+    /// The follower of the second client shows this leader.
+    mutating func show(_ attempt: Int32, of client: Int, token: Int64, at milliseconds: Int64) {
+        let announcement = Announcement(fencingToken: token, encodedText: String(client))
+        let leader = Leadership.Leader(ownerID: .anonymous, label: "", announcement: announcement)
+        add(.toldOfLeader(client: 1, resource: 0, .leader(leader), attempt: attempt), at: milliseconds)
     }
 
     // MARK: The wire

@@ -43,6 +43,9 @@ package struct Checker: Sendable {
                 LossNotice(), ClientClockGain(), RunOnce(), MinimumHolds(), TrueRefusals(),
             ]
         }
+        if evidence == .everything, schedule.options.hasFollowers {
+            all += [TrueLeaders(isCalm: schedule.isCalm), RisingTerms()]
+        }
         if evidence == .everything, judgesProgress {
             all += [
                 Liveness(schedule.options), NoOrphans(), NoPolling(), Retention(), BoundedQuarantine(),

@@ -82,6 +82,11 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// A client warned about a node whose clock and keys were intact, or a new process had to wait for longer than one
     /// quarantine.
     case recovery
+    /// A follower showed a leader whose lease was not on a quorum, or another value or token than that of the term. Or it
+    /// showed no leader while a lease was valid, or was late in a run without faults.
+    case leader
+    /// A follower showed an older term after a newer one.
+    case termOrder = "term-order"
     /// A deliberate violation that tests whether failures are reported. The `canary` mutant, a test variant of the
     /// library, causes it in every run.
     case canary
@@ -93,7 +98,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
 
     /// Whether a violation can harm the work that the lock protects.
     package var isSafety: Bool {
-        !isLiveness && ![.answers, .durations, .load, .passing, .falseRefusal].contains(self)
+        !isLiveness && ![.answers, .durations, .load, .passing, .falseRefusal, .leader, .termOrder].contains(self)
     }
 
     package var isLiveness: Bool {

@@ -40,13 +40,14 @@ extension Clients {
     }
 
     func subscribe(
-        _ isWanted: Bool, key: [UInt8], client: Int, nodeOfClient: Int, network: inout Network,
+        _ isWanted: Bool, key: [UInt8], topic: Channel.Topic, client: Int, nodeOfClient: Int, network: inout Network,
         timeline: inout Timeline
     ) {
         let index = network.links[network.link(client, node: processes[client].view[nodeOfClient])].listener
         guard index >= 0 else { return }
         timeline.outcome.commands += 1
-        network.send(.subscribe(isWanted, resource: SimulatedNode.resource(of: key)), over: index, timeline: &timeline)
+        let channel = Connection.Subscription(resource: SimulatedNode.resource(of: key), topic: topic)
+        network.send(.subscribe(isWanted, channel), over: index, timeline: &timeline)
     }
 
     /// Closes a connection or a dial. Later messages over it are dropped.

@@ -8,6 +8,7 @@ extension Clients {
     /// Starts the engine, and the workers.
     mutating func start(_ client: Int, network: inout Network, timeline: inout Timeline) {
         feed(.start, to: client, network: &network, timeline: &timeline)
+        beginFollowing(client, network: &network, timeline: &timeline)
         for worker in workers.indices where workers[worker].client == client {
             workers[worker].arrivals = arrivals?[worker].starting(at: timeline.now)
             think(worker, timeline: &timeline)
@@ -63,10 +64,14 @@ extension Clients {
             for node in targets {
                 send(command, from: client, to: node, attempt: attempt, network: &network, timeline: &timeline)
             }
-        case .subscribe(let key, let node):
-            subscribe(true, key: key, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
-        case .unsubscribe(let key, let node):
-            subscribe(false, key: key, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
+        case .subscribe(let key, let node, let topic):
+            subscribe(
+                true, key: key, topic: topic, client: client, nodeOfClient: node, network: &network, timeline: &timeline
+            )
+        case .unsubscribe(let key, let node, let topic):
+            subscribe(
+                false, key: key, topic: topic, client: client, nodeOfClient: node, network: &network,
+                timeline: &timeline)
         case .send(let command, let node):
             let attempt = attempt(of: command, client: client, timeline: &timeline)
             send(command, from: client, to: node, attempt: attempt, network: &network, timeline: &timeline)

@@ -102,6 +102,7 @@ extension Clients {
             wallClock: options.wantsToken(client, for: resource)
                 ? WallClockReading(microseconds: wallClock(of: client, at: timeline.now), at: time) : nil)
         request.isScoped = workers[worker].hasBody
+        if options.hasFollowers, request.wallClock != nil { request.announcedText = [UInt8](String(client).utf8) }
         workers[worker].resource = resource
         workers[worker].session = session
         workers[worker].request = request
@@ -293,6 +294,7 @@ extension Clients {
             receive(answers, to: id, timeline: &timeline)
             receive(ticketAnswers: answers, to: id, timeline: &timeline)
             receive(surveyAnswers: answers, to: id, timeline: &timeline)
+        case .leadership(let leadership, let key, _): record(leadership, of: key, client: client, timeline: &timeline)
         // A body that is asked to stop takes its time, and relies on its lease meanwhile.
         case .stepsDown, .minimumHoldNotKept: break
         }
@@ -327,6 +329,9 @@ extension Clients {
         workers[worker].job = workers[worker].isJob ? job(of: worker, at: timeline.now) : nil
         beginSurvey(worker, as: ownerID, at: timeline.now)
         countAdoption(by: worker, timeline: &timeline)
+        if workers[worker].request?.announcedText != nil {
+            timeline.add(.announce, subject: worker, number: workers[worker].requests, at: timeline.now)
+        }
         guard options.load == nil else { return plan(worker, in: 1, timeline: &timeline) }
         guard !options.scripted else { return }
         plan(worker, in: 1 + workers[worker].random.below(options.hold / 4 + 1), timeline: &timeline)

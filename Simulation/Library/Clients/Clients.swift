@@ -7,6 +7,7 @@ internal import RedlockNodeModel
 /// - This file: the state of the processes, and the handling of their scheduled events.
 /// - `Clients+Workers.swift`: the workers' requests, and how workers handle the results.
 /// - `Clients+Tickets.swift`: workers that detach leases, and use their tickets.
+/// - `Clients+Leaders.swift`: followers, and workers that announce.
 /// - `Clients+Load.swift`: workers that run a user-described workload.
 /// - `Clients+Writes.swift`: the lock holders' writes to the protected resource.
 /// - `Clients+Driver.swift`: passes inputs to an engine, carries out its directives, and sets its timer.
@@ -143,6 +144,7 @@ extension Clients {
         guard processes[client].pauses == 0 else { return processes[client].deferred.append(event) }
         switch event.kind {
         case .work: advance(worker, number: event.number, network: &network, timeline: &timeline)
+        case .announce: announce(worker, number: event.number, network: &network, timeline: &timeline)
         case .cancel: cancel(worker, number: event.number, network: &network, timeline: &timeline)
         case .write: sendWrite(subject, timeline: &timeline)
         case .script: follow(schedule.script[subject], network: &network, timeline: &timeline)

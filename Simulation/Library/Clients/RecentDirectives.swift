@@ -33,8 +33,8 @@ extension Directive {
         case .disconnect(let node, _, _): "disconnect \(node: node)"
         case .broadcast(let command, let targets, _, _): "\(command.words) to \(list(targets))"
         case .send(let command, let node): "\(command.words) to \(node: node)"
-        case .subscribe(_, let node): "subscribe at \(node: node)"
-        case .unsubscribe(_, let node): "unsubscribe at \(node: node)"
+        case .subscribe(_, let node, _): "subscribe at \(node: node)"
+        case .unsubscribe(_, let node, _): "unsubscribe at \(node: node)"
         case .endParts(let votes): "\(votes.count) votes are over"
         case .answer(let answer): "answer: \(answer.name)"
         case .awaitVotes: "await the votes"
@@ -57,6 +57,7 @@ extension CallerAnswer {
         case .minimumHoldNotKept: "minimum hold not kept"
         case .released: "released"
         case .adminAnswered: "answered an admin request"
+        case .leadership: "leadership"
         case .stepsDown: "steps down"
         case .detached: "detached"
         }

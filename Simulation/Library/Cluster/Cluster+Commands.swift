@@ -65,8 +65,8 @@ extension Cluster {
         nodes[node].busyUntil = max(nodes[node].busyUntil, time) + nodes[node].fsyncTime
     }
 
-    private func subscribers(to resource: Int, on node: Int, network: inout Network) -> [Int] {
-        network.subscribers(to: resource, on: node, incarnation: nodes[node].incarnation)
+    private func subscribers(to channel: Connection.Subscription, on node: Int, network: inout Network) -> [Int] {
+        network.subscribers(to: channel, on: node, incarnation: nodes[node].incarnation)
     }
 
     /// Publishes the messages of the last command. Clients of other libraries do not publish.
@@ -77,7 +77,8 @@ extension Cluster {
         guard network.connections[index].client >= options.foreignClients else { return }
         for (resource, message) in nodes[node].stored.published {
             let delay = noticeDelay(on: node)
-            for subscriber in subscribers(to: resource, on: node, network: &network)
+            let channel = Connection.Subscription(resource: resource, topic: message.topic)
+            for subscriber in subscribers(to: channel, on: node, network: &network)
             where !network.connections[subscriber].isClosedByClient {
                 timeline.mark(.releaseReceived)
                 network.send(
@@ -208,6 +209,7 @@ extension Command {
         case .release(.nothing): "release"
         case .release(.ticket): "hand back to the ticket"
         case .release(.lock(let milliseconds)): "release, and keep for \(milliseconds)"
+        case nil where operation == .ask(.holder): "read the holder"
         case nil: operation == .keepPlace ? "keep the place in the queue" : "read or write a record"
         }
     }

@@ -166,8 +166,8 @@ extension Cluster {
                     over: index,
                     after: max(nodes[node].busyUntil - timeline.now, 0) + Self.usualService, timeline: &timeline)
             }
-        case .subscribe(let isWanted, let resource):
-            subscribe(index, to: resource, isWanted: isWanted, network: &network, timeline: &timeline)
+        case .subscribe(let isWanted, let channel):
+            subscribe(index, to: channel, isWanted: isWanted, network: &network, timeline: &timeline)
         case .close:
             network.free(index)
         }
@@ -213,13 +213,14 @@ extension Cluster {
 
     /// Changes a subscription, and confirms it.
     private func subscribe(
-        _ index: Int, to resource: Int, isWanted: Bool, network: inout Network, timeline: inout Timeline
+        _ index: Int, to channel: Connection.Subscription, isWanted: Bool, network: inout Network,
+        timeline: inout Timeline
     ) {
         let answer: Push = !isWanted ? .unsubscribed : options.deniesSubscriptions ? .refused("NOPERM") : .subscribed
         if answer == .subscribed {
-            network.connections[index].subscriptions.insert(resource)
+            network.connections[index].subscriptions.insert(channel)
         } else {
-            network.connections[index].subscriptions.remove(resource)
+            network.connections[index].subscriptions.remove(channel)
         }
         guard !network.connections[index].isClosedByClient else { return }
         network.send(.push(answer), over: index, timeline: &timeline)

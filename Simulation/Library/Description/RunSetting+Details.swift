@@ -38,6 +38,7 @@ extension RunSetting {
         RunSetting("job-clients", for: \.jobClients, as: .number(in: 0...64)),
         RunSetting("fenced-clients", for: \.fencedClients, as: .number(in: 0...64)).refining("fencing"),
         RunSetting("foreign-clients", for: \.foreignClients, as: .number(in: 0...64)),
+        RunSetting("followers", for: \.hasFollowers, as: .onOff),
         RunSetting("client-settings", for: \.clientSettings, as: ClientSettings.notation.list(separatedBy: " ")),
     ]
 
@@ -127,6 +128,7 @@ extension SimulationOptions {
                 "`uses` must have at most one word for each lock, and at most 32"
             ),
             (arePlain || stores.isEmpty && lock == .library, "`uses` needs Redis nodes and --lock swift-redlock"),
+            (!hasFollowers || arePlain && lock == .library, "`followers` needs plain locks and --lock swift-redlock"),
             (load != nil || workersPerClient <= 26, "`workers` must be at most 26 for this workload"),
         ]
         if let broken = rules.first(where: { !$0.0 }) { throw UsageError(broken.1) }

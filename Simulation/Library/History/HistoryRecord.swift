@@ -57,6 +57,8 @@ package struct HistoryRecord: Sendable {
         case suspected(client: Int, node: Int)
         /// A refusal said that the node grants no new lock until this true time, because it may have lost data.
         case toldOfQuarantine(client: Int, node: Int, until: Int64)
+        /// The client's follower has a new result. `attempt` is that of the leader, or -1.
+        indirect case toldOfLeader(client: Int, resource: Int, Leadership, attempt: Int32)
 
         // MARK: Messages on the wire
 

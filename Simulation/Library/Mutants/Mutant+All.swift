@@ -4,7 +4,7 @@ extension Mutant {
 
     package static var all: [Mutant] {
         rulesMutants + repairMutants + nodeMutants + clockMutants + fencingMutants + rolloutMutants + useMutants
-            + loadMutants + ticketMutants
+            + loadMutants + ticketMutants + leaderMutants
     }
 
     package static func named(_ name: String) -> Mutant? { known.first { $0.name == name } }

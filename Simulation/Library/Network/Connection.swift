@@ -7,9 +7,14 @@ struct Connection: Sendable {
         /// The dial and the handshake. The node answers only if its process runs.
         case hello
         case command(Command, attempt: Int32)
-        case subscribe(Bool, resource: Int)
+        case subscribe(Bool, Subscription)
         /// The client has closed its end.
         case close
+    }
+
+    struct Subscription: Hashable, Sendable {
+        let resource: Int
+        let topic: Channel.Topic
     }
 
     struct Reply: Sendable {
@@ -81,8 +86,7 @@ struct Connection: Sendable {
     var evictions: Int64?
     /// The answer to the dial, once the client has it.
     var handshake: Handshake?
-    /// The resources whose channels it is subscribed to.
-    var subscriptions: Set<Int> = []
+    var subscriptions: Set<Subscription> = []
     var isClosedByClient = false
     var isClosedByNode = false
     /// The number of the connection within the run. A key remembers the connection that set it.

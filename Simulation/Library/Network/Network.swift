@@ -158,9 +158,9 @@ extension Network {
     }
 
     /// The connections that are subscribed to a resource's channel on the node, in this incarnation of the node.
-    func subscribers(to resource: Int, on node: Int, incarnation: UInt32) -> [Int] {
+    func subscribers(to channel: Connection.Subscription, on node: Int, incarnation: UInt32) -> [Int] {
         connections.indices.filter { index in
-            connections[index].subscriptions.contains(resource) && connections[index].isInUse
+            connections[index].subscriptions.contains(channel) && connections[index].isInUse
                 && connections[index].node == node
                 && !connections[index].isClosedByNode && connections[index].incarnation == incarnation
         }

@@ -31,13 +31,16 @@ extension FaultSchedule {
         if profile == .stores { options.drawStores(seed) }
         if profile == .restarts { options.drawRestarts(seed) }
         if profile == .tickets { options.uses = Array(repeating: .handed, count: options.resources) }
+        if profile == .leaders { options.drawFollowers(seed) }
         try fit(&options)
         if profile == .rollout { options.drawRollout(seed) }
         options.jobClients = Int(random.within(0...Int64(options.clients)))
         healAt = min(max(options.ttl * random.within(2...8), Self.shortestRun), Self.longestRun * pace)
         // Some seeds have no faults, to check guarantees that hold only without faults, such as the limit on polling.
-        // Order is such a guarantee, so the profile of the kinds of locks has more of them.
-        if seed % (profile == .modes ? Self.seedsForOneQuiet / 16 : Self.seedsForOneQuiet) != 0 || profile == .fencing {
+        // Order is such a guarantee, as is a follower's speed, so those profiles have more of them.
+        if seed % ([.modes, .leaders].contains(profile) ? Self.seedsForOneQuiet / 16 : Self.seedsForOneQuiet) != 0
+            || profile == .fencing
+        {
             addFaults(profile, pace: pace)
         }
         endAt = max(healAt, lastChange) + options.livenessBound + options.livenessBound / 2
@@ -336,6 +339,15 @@ extension SimulationOptions {
         nodeRates = Array(nodeRates.prefix(nodes))
         hold = ttl * random.within(1...6)
         if random.chance(perMille: 500) { processLifetime = Self.milliseconds(random.within(200...1_000)) }
+    }
+
+    /// Lets most clients announce. A third of the runs have other stores than Redis.
+    mutating func drawFollowers(_ seed: UInt64) {
+        var random = Randomness(seed: seed, purpose: .options, index: 8)
+        hasFollowers = true
+        fencedClients = random.choose([clients, clients, clients - 1])
+        if fencedClients < clients { lateWrites = 0 }
+        if random.chance(perMille: 333) { drawStores(seed) }
     }
 
     /// Draws one to four resources, and how each is used.

@@ -25,6 +25,8 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
     case restarts
     /// The tolerated faults, failovers and restored snapshots, in runs where leases are passed on as tickets.
     case tickets
+    /// The tolerated faults and nodes that lose keys, on any store, in runs where all clients follow the leaders.
+    case leaders
 
     /// The kinds of faults. A seed may leave out each of them.
     var kinds: [Fault.Kind] {
@@ -51,11 +53,11 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
         // The new nodes do not know tokens that are ahead of the clocks, until the lock is acquired on them.
         case .rollout: tolerated.filter { ![.setCounters, .forgetCounters, .skewClient].contains($0) }
         case .clock: tolerated + clock
-        case .amnesia: tolerated + amnesia
+        case .amnesia, .leaders: tolerated + amnesia
         case .chaos: tolerated + clock + amnesia
         }
     }
 
     var breaksClocks: Bool { self == .clock || self == .chaos }
-    var forgets: Bool { [.amnesia, .chaos, .tickets].contains(self) }
+    var forgets: Bool { [.amnesia, .chaos, .tickets, .leaders].contains(self) }
 }

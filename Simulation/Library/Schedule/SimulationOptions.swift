@@ -53,6 +53,8 @@ package struct SimulationOptions: Hashable, Sendable {
     package var readers: Int64 = 600
     /// How many nodes, starting with the last, put requests at random places in their queues, and forget their queues.
     package var lyingQueues = 0
+    /// Whether each client follows the leader of each resource, and a request for a fencing token announces a value.
+    package var hasFollowers = false
     /// What each node runs. A shorter list is repeated, and an empty one means Redis.
     package var stores: [NodeStore] = []
     /// How Redis nodes persist their keys.

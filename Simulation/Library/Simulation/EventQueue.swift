@@ -34,6 +34,8 @@ struct EventQueue: Sendable {
         case nextLists
         /// A short-lived process ends, and another begins.
         case lifetimeOver
+        /// A leader renews its new lease; a worker and the request's number.
+        case announce
     }
 
     struct Item: Sendable {

@@ -94,7 +94,7 @@ package struct Simulation {
         case .toClient:
             if network.isCurrent(event) { clients.receive(over: subject, network: &network, timeline: &timeline) }
         case .timer: clients.handleTimer(subject, number: event.number, network: &network, timeline: &timeline)
-        case .work, .write, .cancel, .script: clients.runTask(event, network: &network, timeline: &timeline)
+        case .work, .write, .cancel, .announce, .script: clients.runTask(event, network: &network, timeline: &timeline)
         case .writeArrival: resource.take(clients.completeWrite(subject), timeline: &timeline)
         case .wallClockCorrected: clients.correctWallClock(subject, timeline: &timeline)
         case .nextLists: clients.takeNextLists(subject, network: &network, timeline: &timeline)

@@ -10,6 +10,16 @@ extension Redlock.Event {
         case warning
         /// Work has failed or was stopped, or a request has failed for a reason other than contention.
         case error
+
+        /// The name of the case, which is also the raw value of swift-log's `Logger.Level`.
+        public var name: String {
+            switch self {
+            case .debug: "debug"
+            case .info: "info"
+            case .warning: "warning"
+            case .error: "error"
+            }
+        }
     }
 
     /// The level at which to log the event. While the nodes are healthy, acquiring a lock or waiting to become the

@@ -46,6 +46,10 @@ extension Driver {
             replies.removeDetach(of: session)?.answer(isForgotten)
         case .adminAnswered(let id, let answers):
             replies.removeAdminRequest(id)?.answer(answers)
+        case .leadership(let found, let key, let callers):
+            let leadership = Redlock.Leadership(found)
+            leaders.deliver(leadership, of: key)
+            for caller in callers { replies.removeLeaderRead(caller)?.answer(leadership) }
         }
     }
 

@@ -13,6 +13,9 @@ extension Driver {
         case drop(SessionID)
         case adminRequest(AdminRequest, ReplyPromise<[AdminRequest.Answers]>)
         case health(trial: [AdminRequest.Answers]?, ReplyPromise<Health>)
+        case readLeader(ResourceKey, ReplyPromise<Redlock.Leadership>)
+        case follow(LeaderMailbox)
+        case unfollow(LeaderMailbox)
         case sleep(Sleep)
         case cancelSleep(Sleep)
         /// The first observer was added, or the last one removed.
@@ -29,14 +32,14 @@ extension Driver {
         /// handler or a timer.
         var isNotice: Bool {
             switch self {
-            case .drop, .cancel, .cancelSleep, .observersChanged, .shutdown(nil): true
+            case .drop, .cancel, .unfollow, .cancelSleep, .observersChanged, .shutdown(nil): true
             default: false
             }
         }
 
         var needsNodes: Bool {
             switch self {
-            case .acquire, .adopt, .adminRequest, .health: true
+            case .acquire, .adopt, .adminRequest, .health, .readLeader, .follow: true
             default: false
             }
         }

@@ -37,6 +37,7 @@ final class Driver: @unchecked Sendable {
     private var unwrittenSince: Instant?
     var callers = Callers()
     var replies = PendingReplies()
+    var leaders = FollowedLeaders()
     /// The callers whose acquire or release has finished in the current batch of inputs. All are resumed together at
     /// the end of the batch.
     var answered: [Suspension] = []
@@ -160,6 +161,12 @@ extension Driver {
         case .health(let trial, let caller):
             caller.answer(health(trial: trial))
             return nil
+        case .readLeader(let key, let caller):
+            return .readLeader(replies.addLeaderRead(caller), key)
+        case .follow(let mailbox):
+            return leaders.add(mailbox)
+        case .unfollow(let mailbox):
+            return leaders.remove(mailbox)
         case .sleep(let sleep):
             sleeps.add(sleep)
             return nil
@@ -298,10 +305,10 @@ extension Driver {
             transport.send(command, to: targets)
         case .send(let command, let node):
             transport.send(command, to: NodeSet(node))
-        case .subscribe(let key, let node):
-            transport.subscribe(true, to: key, at: node)
-        case .unsubscribe(let key, let node):
-            transport.subscribe(false, to: key, at: node)
+        case .subscribe(let key, let node, let topic):
+            transport.subscribe(true, to: key, topic: topic, at: node)
+        case .unsubscribe(let key, let node, let topic):
+            transport.subscribe(false, to: key, topic: topic, at: node)
         case .endParts(let parts):
             for _ in parts { votesInFlight.leave() }
         case .awaitVotes:
@@ -349,6 +356,7 @@ extension Driver {
     private func shutDown(_ waiter: Suspension?) -> Input? {
         isShuttingDown.withLock { $0 = true }
         sleeps.shutDown()
+        leaders.shutDown()
         if let waiter {
             guard !isClosed else {
                 waiter.resume()

@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// The calls of `extend` and `detach`, and the admin requests, that wait for the engine's answer. ``Callers`` has the
+/// The calls of `extend`, `detach` and `leader`, and the admin requests, that wait for the engine's answer. ``Callers`` has the
 /// acquires and the leases.
 ///
 /// The engine knows a call only by an ID. Each `remove` function returns the call with that ID, or nil if the call has
@@ -15,6 +15,7 @@ struct PendingReplies {
     private var extensionCount: UInt64 = 0
     private var adminRequests: [AdminRequestID: ReplyPromise<[AdminRequest.Answers]>] = [:]
     private var adminRequestCount: UInt64 = 0
+    private var leaderReads: [AdminRequestID: ReplyPromise<Redlock.Leadership>] = [:]
     private var detaches: [SessionID: ReplyPromise<Bool>] = [:]
 
     mutating func addExtension(_ call: Extension) -> ExtensionID {
@@ -37,6 +38,17 @@ struct PendingReplies {
 
     mutating func removeAdminRequest(_ id: AdminRequestID) -> ReplyPromise<[AdminRequest.Answers]>? {
         adminRequests.removeValue(forKey: id)
+    }
+
+    mutating func addLeaderRead(_ caller: ReplyPromise<Redlock.Leadership>) -> AdminRequestID {
+        adminRequestCount += 1
+        let id = AdminRequestID(number: adminRequestCount)
+        leaderReads[id] = caller
+        return id
+    }
+
+    mutating func removeLeaderRead(_ id: AdminRequestID) -> ReplyPromise<Redlock.Leadership>? {
+        leaderReads.removeValue(forKey: id)
     }
 
     /// Returns false, and stores nothing, if another call is already detaching the session.

@@ -1,4 +1,5 @@
 internal import RedlockCore
+internal import RedlockText
 
 extension Redlock {
     /// The kind of lock: exclusive, fenced, shared, or a semaphore permit.
@@ -25,6 +26,8 @@ private enum LockForm: Hashable {
     case permit(of: Int)
     case minimumHold(Duration)
     case job
+    /// The lock of a job, whose holder announces a text.
+    indirect case announcing(String)
 }
 
 extension Redlock.LockKind where Held == Redlock.FencedLease {
@@ -87,6 +90,9 @@ extension Redlock.LockKind {
     /// The exclusive lock of a job or a leader.
     package static var job: Self { Self(form: .job) }
 
+    /// The lock of a leader, which has a fencing token if it announces a text.
+    package static func leader(announcing text: String?) -> Self { Self(form: text.map { .announcing($0) } ?? .job) }
+
     /// The valid range for a semaphore's number of permits.
     package static var permits: ClosedRange<Int> { 1...Limits.permits }
     /// The longest minimum hold: 366 days.
@@ -111,6 +117,9 @@ extension Redlock.LockKind {
             problem = "the number of permits is \(count); it must be from 1 to \(Limits.permits)"
         case .minimumHold(let minimum) where !(.zero...Self.longest).contains(minimum):
             problem = "the minimum hold is \(minimum); it must be from zero to 366 days"
+        case .announcing(let text) where text.utf8.count > Limits.announcedBytes:
+            problem =
+                "the announced value is \(text.utf8.count) bytes long; at most \(Limits.announcedBytes) are allowed"
         default: return
         }
         throw RedlockError(.invalidArgument, problem, resource: resource)
@@ -130,6 +139,10 @@ extension Redlock.LockKind {
             hasFencing = false
         case .minimumHold(let minimum): request.minimumHold = Nanoseconds(minimum)
         case .job: request.waitsOutQuarantine = true
+        case .announcing(let text):
+            request.waitsOutQuarantine = true
+            request.announcedText = [UInt8](Base64.encode(text.utf8).utf8)
+            hasFencing = true
         }
     }
 

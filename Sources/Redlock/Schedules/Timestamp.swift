@@ -1,4 +1,5 @@
 internal import RedlockIO
+internal import RedlockText
 
 extension Redlock {
     /// A point in time on a wall clock, with a resolution of one millisecond.
@@ -11,6 +12,13 @@ extension Redlock {
         /// Creates a timestamp from the Unix time in milliseconds.
         public init(millisecondsSince1970: Int64) {
             self.millisecondsSince1970 = millisecondsSince1970
+        }
+
+        /// Parses a time with its offset from UTC, such as `2027-03-28T00:30Z` or `2027-03-28T01:30:00+01:00`. Returns
+        /// nil for any other text.
+        public init?(_ text: String) {
+            guard let seconds = secondsSince1970(iso8601: text) else { return nil }
+            self.init(millisecondsSince1970: seconds * 1_000)
         }
 
         package static var now: Timestamp { Timestamp(millisecondsSince1970: WallClock.microseconds / 1_000) }
@@ -28,4 +36,7 @@ extension Redlock {
             Duration.milliseconds(end.millisecondsSince1970) - Duration.milliseconds(start.millisecondsSince1970)
         }
     }
+
+    /// The time on this client's wall clock, which a test may control.
+    package var now: Timestamp { Timestamp(millisecondsSince1970: driver.clock.wallMilliseconds) }
 }

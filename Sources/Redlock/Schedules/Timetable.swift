@@ -1,4 +1,4 @@
-internal import RedlockJobs
+package import RedlockJobs
 internal import RedlockPlatform
 internal import RedlockText
 
@@ -76,13 +76,13 @@ package enum Timetable: Sendable {
     ///
     /// The offsets are compared at the same instant, so daylight saving time and a zone's aliases make no difference.
     /// Another offset is harmless if it gives the same due times, as for a job that runs every five minutes.
-    func conflicts(withZoneOf stored: Run) -> Bool {
+    package func conflicts(withZoneOf stored: Run) -> Bool {
         guard case .cron(_, let zone) = self, zone.isLocal, let offset = stored.utcOffset, let due = stored.times
         else { return false }
         return utcOffset(at: due.last) != offset && (try? times(at: due.last)) != due
     }
 
-    private func times(at now: Int64) throws(RedlockError) -> DueTimes {
+    package func times(at now: Int64) throws(RedlockError) -> DueTimes {
         guard now >= Self.periods.upperBound.millisecondsRoundedUp else {
             throw RedlockError(.invalidArgument, "the system clock shows the year 1970; set the clock first")
         }

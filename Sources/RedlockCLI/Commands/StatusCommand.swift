@@ -13,6 +13,9 @@ enum StatusCommand {
         options: ReadOnlyClient.options + [
             .init("prefix", value: .bytes("TEXT"), help: "show all locks whose names begin with TEXT"),
             .init("max-age", value: .text("TIME"), help: "exit with 0 if the job has succeeded within TIME, else 1"),
+            .init("schedule", value: .text("CRON"), help: "exit with 1 if the job's last due run is overdue, else 0"),
+            ScheduleOptions.timeZone,
+            .init("every", value: .text("PERIOD"), help: "the same as --schedule, for a job that runs with --every"),
             .init("json", help: "print a JSON object for each resource"),
         ],
         notes: """
@@ -20,7 +23,7 @@ enum StatusCommand {
             exit: 0 held, 1 free, 2 split or reserved, 64 wrong arguments, 69 too few
               nodes answer, or the --prefix search was truncated before it found a held
               lock. With several resources, the highest code is returned.
-            example: redlock status --max-age 26h nightly-report || alert
+            example: redlock status --schedule '0 3 * * 1-5' nightly-report || alert
             """,
         run: { try await run($0) })
 
@@ -34,14 +37,16 @@ enum StatusCommand {
             throw UsageError("resource names cannot be combined with --prefix")
         }
         let maximumAge = try arguments.time("max-age")
-        guard maximumAge == nil || prefix == nil else {
-            throw UsageError("--max-age requires job names and cannot be combined with --prefix")
+        let schedule = try ScheduleOptions.schedule(arguments)
+        let check = ["max-age", "schedule", "every"].first(where: arguments.has)
+        if let check, prefix != nil {
+            throw UsageError("--\(check) requires job names and cannot be combined with --prefix")
         }
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
             if let prefix { return print(try await search(prefix, using: readOnlyClient), asJSON: asJSON) }
-            let view = try await view(of: named, by: readOnlyClient.redlock)
-            guard let maximumAge else { return print(view, asJSON: asJSON) }
-            let code = checkSuccesses(in: view, within: maximumAge)
+            let view = try await view(of: named, schedule: schedule, by: readOnlyClient.redlock)
+            guard check != nil else { return print(view, asJSON: asJSON) }
+            let code = checkJobs(in: view, maximumAge: maximumAge)
             // cron mails any output, so print the status only if the check fails, `--json` is given, or the output is a
             // terminal.
             if code != 0 || asJSON || Console.outputIsScreen { _ = print(view, asJSON: asJSON) }
@@ -55,6 +60,8 @@ enum StatusCommand {
         /// The job status of each resource whose job record was looked up. The value is nil if the resource has no job
         /// record.
         var jobs: [Resource: JobStatus?] = [:]
+        /// The result of `--schedule` or `--every` for each job.
+        var schedules: [Resource: ScheduleStatus] = [:]
         /// Messages about nodes that could not be searched and results that could not be shown.
         var remarks: [String] = []
         /// Whether the result is conclusive. False if too few nodes were searched, or if truncating the list may have
@@ -71,13 +78,15 @@ enum StatusCommand {
 
         /// Describes the runs of the resource's job; nil if there is nothing to report.
         private func runs(of status: LockStatus) -> String? {
-            guard let found = jobs[status.resource], let job = found else { return nil }
-            return job.lines.map { "'\(status.resource)' \($0)" }.joined(separator: "\n")
+            let schedule = schedules[status.resource].map { ["schedule:     \($0)"] }
+            let lines = (jobs[status.resource]??.lines ?? []) + (schedule ?? [])
+            return lines.isEmpty ? nil : lines.map { "'\(status.resource)' \($0)" }.joined(separator: "\n")
         }
 
         func json(_ status: LockStatus) -> String {
             var object = status.json
             if let job = jobs[status.resource] { object.add("job", value: job.json) }
+            object.add("schedule", value: schedules[status.resource]?.json)
             return object.text
         }
     }
@@ -100,29 +109,47 @@ enum StatusCommand {
         return view
     }
 
-    private static func view(of names: [Resource], by redlock: Redlock) async throws -> View {
+    private static func view(of names: [Resource], schedule: Schedule?, by redlock: Redlock) async throws -> View {
         var view = View(statuses: try await redlock.statuses(of: names))
         // Concurrent requests share their round trips.
-        let readings = view.statuses.filter { $0.state != .unclear }.map { status in
-            (status.resource, Task { try await redlock.jobStatus(of: status.resource) })
+        let readings = view.statuses.filter { $0.state != .unclear }.map(\.resource).map { resource in
+            let reading = Task { () -> (JobStatus?, ScheduleStatus?) in
+                guard let schedule else { return (try await redlock.jobStatus(of: resource), nil) }
+                let status = try await redlock.jobStatus(of: resource, schedule: schedule)
+                return (status.job, status)
+            }
+            return (resource, reading)
         }
         for (resource, reading) in readings {
-            do { view.jobs[resource] = .some(try await reading.value) } catch { view.remarks.append("\(error)") }
+            do {
+                let (job, status) = try await reading.value
+                view.jobs[resource] = .some(job)
+                view.schedules[resource] = status
+            } catch let error as RedlockError where error.code == .invalidArgument && schedule != nil {
+                throw error
+            } catch {
+                view.remarks.append("\(error)")
+            }
         }
         return view
     }
 
-    /// Returns the exit code for `--max-age`, and prints a line for each job without a recent success.
-    private static func checkSuccesses(in view: View, within age: Duration) -> Int32 {
+    /// Returns the exit code for `--max-age`, `--schedule` and `--every`, and prints a line for each job that fails.
+    private static func checkJobs(in view: View, maximumAge: Duration?) -> Int32 {
         var code: Int32 = 0
         for name in view.statuses.map(\.resource) {
             guard let job = view.jobs[name] else { return ExitCode.unavailable }
-            // Ignore a success dated far in the future: that date comes from a wrong clock, and must not suppress the
-            // alert.
-            if let success = job?.lastSuccess, (.zero - age...age).contains(success.age) { continue }
+            let problem: String
+            if let schedule = view.schedules[name], schedule.isOverdue {
+                problem = "has not done its run of \(schedule.lastDueTime)"
+            } else if let maximumAge, job?.hasSucceeded(within: maximumAge) != true {
+                problem = "has not succeeded in the last \(maximumAge.argument)"
+            } else {
+                continue
+            }
             let cause =
                 job == nil ? ": it never ran with --schedule, --every or --once, or the nodes have lost its record" : ""
-            Console.complain("redlock status: '\(name)' has not succeeded in the last \(age.argument)\(cause)")
+            Console.complain("redlock status: '\(name)' \(problem)\(cause)")
             code = ExitCode.warnings
         }
         return code
@@ -143,5 +170,12 @@ extension LockStatus {
         case .split, .reserved: ExitCode.split
         default: ExitCode.unavailable
         }
+    }
+}
+
+extension JobStatus {
+    /// Ignores a success dated far in the future: that date comes from a wrong clock, and must not suppress an alert.
+    fileprivate func hasSucceeded(within age: Duration) -> Bool {
+        lastSuccess.map { (.zero - age...age).contains($0.age) } == true
     }
 }

@@ -67,3 +67,14 @@ extension JobStatus.Attempt {
         return object
     }
 }
+
+extension ScheduleStatus {
+    var json: JSON {
+        var object = JSON()
+        object.add("last_due_unix", value: Int(lastDueTime.millisecondsSince1970 / 1_000))
+        object.add("next_due_unix", value: Int(nextDueTime.millisecondsSince1970 / 1_000))
+        object.add("done", value: isDone)
+        object.add("overdue", value: isOverdue)
+        return object
+    }
+}

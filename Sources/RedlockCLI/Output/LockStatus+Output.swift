@@ -12,7 +12,10 @@ extension [LockStatus] {
     /// The statuses as a table: one row per node for a single lock, otherwise one row per lock.
     var text: String {
         guard count != 1 else { return first!.page }
-        let header = ["resource", "state", "left", "keys", "fencing", "waiting", "owner", "holder"]
+        let hasValues = contains { $0.announcedValue != nil }
+        func valueColumn(_ cell: String) -> [String] { hasValues ? [cell] : [] }
+        let header =
+            ["resource", "state", "left", "keys", "fencing", "waiting", "owner", "holder"] + valueColumn("announced")
         let rows = map { status in
             [
                 status.resource.description,
@@ -20,7 +23,7 @@ extension [LockStatus] {
                 status.remaining.map(LockStatus.seconds) ?? "-",
                 "\(status.keys)/\(status.nodes.count)", status.fencingToken.map(String.init) ?? "-",
                 status.queueLength,
-            ] + status.shownOwners.cells
+            ] + status.shownOwners.cells + valueColumn(status.announcedValue?.printable ?? "-")
         }
         return Columns.table(header: header, rows: rows)
     }
@@ -31,7 +34,7 @@ extension LockStatus {
     var shownOwners: [Owner] { holders.isEmpty ? owner.map { [$0] } ?? [] : holders }
 
     /// The length of the wait queue, for display. A "+" marks a lower bound, because nodes report only the start of a
-    /// long queue. SQL and etcd nodes have no wait queue.
+    /// long queue.
     fileprivate var queueLength: String {
         waiters.isEmpty ? "-" : "\(waiters.count)" + (waiters.count == Limits.reportedWaiters ? "+" : "")
     }
@@ -68,6 +71,7 @@ extension LockStatus {
         object.add("state", value: state.rawValue)
         object.add("exit_code", value: exitCode)
         owner?.add(to: &object)
+        object.add("announced", value: announcedValue)
         if kind != .exclusive {
             object.add("kind", value: kind.rawValue)
             object.add("permits", value: permits)

@@ -23,16 +23,13 @@ struct OnceOptions: Sendable {
 
     /// The names of the options that identify the run. At most one of them may be given.
     static let names = ["once", "every", "schedule"]
-    /// The longest normal delay between a run's due time and the start of this process. Leaves time for the scheduler
-    /// to pull a container image.
-    private static let usualDelay = Duration.seconds(600)
 
     /// The longest expected time between two hosts starting the same run.
     private static let usualSpread = Duration.seconds(3_600)
 
     static let options: [Option] = [
         .init("schedule", value: .text("CRON"), help: "run once per scheduled time: '0 3 * * *'"),
-        .init("time-zone", value: .text("ZONE"), help: "zone for --schedule: Europe/Berlin (CRON_TZ, else TZ)"),
+        ScheduleOptions.timeZone,
         .init("every", value: .text("PERIOD"), help: "run once per period (UTC, optional offset): 15m, 1d+3h"),
         .init(
             "once", value: .text("NAME"),
@@ -51,14 +48,8 @@ struct OnceOptions: Sendable {
     init?(_ arguments: Arguments) throws(UsageError) {
         try Self.checkCombinations(arguments)
         guard let name = Self.names.first(where: arguments.has), let text = arguments.value(name) else { return nil }
-        let interval = name == "every" ? try Self.interval(text) : nil
+        timetable = try ScheduleOptions.schedule(arguments)?.timetable
         do throws(RedlockError) {
-            if let interval {
-                timetable = try Schedule.every(interval.period, offset: interval.offset).timetable
-            } else {
-                timetable =
-                    name == "once" ? nil : try Schedule.cron(text, timeZone: arguments.value("time-zone")).timetable
-            }
             run = try timetable?.run(startedAt: WallClock.microseconds / 1_000) ?? ScheduledRun(text)
         } catch {
             throw UsageError("--\(name): \(error.message)")
@@ -88,7 +79,7 @@ struct OnceOptions: Sendable {
         guard case .cron(_, let zone) = timetable, let due = run.dueTime, !isRerun, policy.startingDeadline == nil
         else { return nil }
         let delay = startTime - due
-        guard delay > Self.usualDelay else { return nil }
+        guard delay > .milliseconds(RunCheck.usualDelay) else { return nil }
         let minutes = delay.components.seconds / 60
         return
             "started \(minutes / 60) h \(minutes % 60) min after the last due time, \(run), with --schedule in the time zone "
@@ -118,16 +109,5 @@ struct OnceOptions: Sendable {
         if arguments.value("once") == "" {
             throw UsageError("--once needs a name that is the same on all machines, such as a date")
         }
-    }
-
-    private static func interval(_ text: String) throws(UsageError) -> (period: Duration, offset: Duration) {
-        let parts = text.split(separator: "+", maxSplits: 1, omittingEmptySubsequences: false)
-        let times = parts.compactMap { Duration(argument: String($0)) }
-        guard times.count == parts.count else {
-            throw UsageError(
-                "--every '\(text.withoutCredentials)' is not a valid period; use a value such as 15m, or 1d+3h for every day at 03:00 UTC"
-            )
-        }
-        return (times[0], times.count > 1 ? times[1] : .zero)
     }
 }

@@ -23,12 +23,14 @@ struct RunOptions: Sendable {
     let minimumHold: Duration?
     /// The lock kind for `--shared` or `--permits`; nil for an exclusive lock.
     private let sharing: LockKind<Lease>?
+    /// The value for followers (`--announce`).
+    private let announced: String?
     let command: [[UInt8]]
     let rules: Supervisor.Rules
     let descriptors = InheritedDescriptors()
 
     var kind: LockKind<Lease> {
-        if rules.isLeader, sharing == nil, resource.all.count == 1 { return .job }
+        if rules.isLeader, sharing == nil, resource.all.count == 1 { return .leader(announcing: announced) }
         return sharing ?? minimumHold.map { .exclusive(holdingAtLeast: $0) } ?? .exclusive
     }
     /// The keys on the nodes: each resource name with the key prefix prepended.
@@ -63,6 +65,9 @@ struct RunOptions: Sendable {
         + [
             Option("forever", help: "wait indefinitely; restart COMMAND after a lost lock"),
             Option(
+                "announce", value: .text("TEXT"),
+                help: "with --forever: show TEXT, such as a URL, to followers and in `status` (up to 1024 bytes)"),
+            Option(
                 "grace", value: .text("TIME"),
                 help:
                     "time from SIGTERM to SIGKILL, which comes before the lock expires; up to half of the lease (a tenth: 3s)"
@@ -96,6 +101,7 @@ struct RunOptions: Sendable {
         let isForever = arguments.has("forever")
         minimumHold = try arguments.time("at-least", Self.holdLimits)
         sharing = try Self.sharing(arguments)
+        announced = arguments.value("announce")
         try Self.checkCombinations(arguments)
         wait = try isForever ? ClientOptions.forever : ClientOptions.wait(arguments, ttl: ttl)
         conflictExitCode = Int32(
@@ -113,7 +119,7 @@ struct RunOptions: Sendable {
         let (resource, command) = try Self.resourceAndCommand(arguments.operands)
         self.resource = resource
         self.command = command
-        let needingOneResource = ["shared", "permits", "at-least"] + OnceOptions.names
+        let needingOneResource = ["shared", "permits", "at-least", "announce"] + OnceOptions.names
         if resource.all.count > 1, let other = needingOneResource.first(where: arguments.has) {
             throw UsageError("--\(other) cannot be combined with several resources; specify only one")
         }
@@ -163,11 +169,12 @@ struct RunOptions: Sendable {
                 "--at-least cannot be combined with a job that runs once: the job record already prevents a second run")
         }
         for mode in ["shared", "permits"] where arguments.has(mode) {
-            for other in ["exclusive", "shared", "permits", "at-least", "fencing"] + OnceOptions.names
+            for other in ["exclusive", "shared", "permits", "at-least", "fencing", "announce"] + OnceOptions.names
             where other != mode && arguments.has(other) {
                 throw UsageError("--\(other) cannot be combined with --\(mode): they require different kinds of lock")
             }
         }
+        if arguments.has("announce"), !arguments.has("forever") { throw UsageError("--announce needs --forever") }
         let excludedByForever = ["wait", "nonblock", "release-at-exit", "at-least"] + OnceOptions.names
         if arguments.has("forever"), let other = excludedByForever.first(where: arguments.has) {
             throw UsageError("--\(other) cannot be combined with --forever, which always waits for the lock")

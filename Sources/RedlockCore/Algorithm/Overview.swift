@@ -29,6 +29,7 @@
 ///   *quarantine*: it grants nothing until those leases have ended. Holders *reclaim* their keys meanwhile.
 /// - Lease: how a holder keeps its keys, and learns early that it is losing them.
 /// - Queueing: when the next attempt begins.
+/// - Following: who leads, for clients that only read the lock.
 /// - Contract: the commands and answers that every transport implements.
 /// - Engine: the entry point, which routes calls, answers and timers to the sessions and the nodes.
 /// - Configuration and Support: settings and limits; time types and containers.

@@ -45,6 +45,13 @@ package enum Limits {
     /// name, process ID and start time.
     package static let holderBytes = 40
 
+    /// The maximum length of the text of an ``Announcement``, in bytes of UTF-8.
+    package static let announcedBytes = 1_024
+    /// The number of terms whose owner IDs a ``TermOrder`` remembers.
+    package static let rememberedTerms = 16
+    /// The time for which a client remembers the terms of a leader that it no longer follows or reads.
+    package static let followerLinger = Nanoseconds.seconds(60)
+
     /// The maximum number of pending commands for one node: unanswered, or queued until the node is connected. Further
     /// commands, except releases, fail immediately.
     package static let commandsPerNode = 65_536
@@ -107,8 +114,8 @@ package enum Limits {
     /// The minimum time between two warnings that the keys of one node may expire early.
     static let warningInterval = Nanoseconds.seconds(60)
 
-    /// The maximum age of a node's ``ServerInfo`` when a renewal is sent. If the info is older, the client first
-    /// requests it again (a probe).
+    /// The maximum age of a node's ``ServerInfo`` when a renewal or a follower's read is sent. If the info is
+    /// older, the client first requests it again (a probe).
     static let probeIntervalOfRenewals = Nanoseconds.milliseconds(100)
 
     /// The number of fast retries to restore our key on a node that has lost data (a ``Reclaim``). The retries are

@@ -8,10 +8,18 @@ package enum Push: Hashable, Sendable {
     case refused(String)
 }
 
-/// The pub/sub channels that notify waiting clients, one channel for each key. A notification only changes when a
-/// waiter retries.
+/// The pub/sub channels that notify waiters and followers about a key. A notification only changes when a waiter
+/// retries, or a follower reads.
 package enum Channel {
     package static let prefix = "redlock:"
+
+    /// What a subscriber wants to hear. A store may send it the messages of the other topic too.
+    package enum Topic: Hashable, Sendable {
+        /// The turns of this client's waiters.
+        case turns
+        /// The changes of the leader.
+        case leader
+    }
 
     package enum Message: Hashable, Sendable {
         /// The first waiter in this node's ``WaitQueue`` can acquire the lock now. The associated value is that
@@ -19,11 +27,17 @@ package enum Channel {
         case turn(WaitQueue.Order)
         /// PostgreSQL has deleted the key and seen no waiter. A waiter whose entry was not committed yet should retry.
         case free
+        /// An ``Announcement`` was written or released.
+        case leaderChanged
+
+        package var topic: Topic { self == .leaderChanged ? .leader : .turns }
 
         /// Parses a ``payload``; returns nil for any other bytes.
         package init?(_ payload: [UInt8]) {
             if payload == Message.free.payload {
                 self = .free
+            } else if payload == Message.leaderChanged.payload {
+                self = .leaderChanged
             } else if let order = WaitQueue.Order(String(decoding: payload, as: UTF8.self)) {
                 self = .turn(order)
             } else {
@@ -35,6 +49,7 @@ package enum Channel {
             switch self {
             case .turn(let order): [UInt8](order.description.utf8)
             case .free: [UInt8]("free".utf8)
+            case .leaderChanged: [UInt8]("leader".utf8)
             }
         }
     }

@@ -43,6 +43,8 @@ package struct Command: Hashable, Sendable {
     package var leaseTime: Int32?
     /// The owner ID of the ticket, if an adopter extends its key or hands it back; see ``Adoption``.
     package var ticket: OwnerID?
+    /// The announcement that a leader's renewal or repair writes, or that its release withdraws.
+    package var announcement: Announcement?
 
     package init(
         _ operation: Operation, key: [UInt8], ownerID: OwnerID, mode: Mode = .exclusive, entry: WaitQueue.Entry? = nil

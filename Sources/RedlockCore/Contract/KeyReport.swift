@@ -2,6 +2,8 @@
 package struct KeyReport: Hashable, Sendable {
     /// The key's value; nil if the node does not have the key.
     package var value: StoredValue?
+    /// The announcement in the value of an exclusive lock, if any.
+    package var announcement: Announcement?
     /// The time until the key expires; `forever` if the key has no expiry, zero if there is no key.
     package var remaining: Nanoseconds
     /// The highest fencing token that the node accepted; nil if there is none, or if the user may not read it.
@@ -35,5 +37,6 @@ package struct KeyReport: Hashable, Sendable {
             value = sharedHolders.isEmpty ? .other(Array(bytes)) : .sharedHolders(want, sharedHolders)
         }
         self.init(value: value, remaining: remaining)
+        if case .lock = value { announcement = Announcement(endOf: ArraySlice(bytes)) }
     }
 }

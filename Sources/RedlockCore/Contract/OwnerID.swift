@@ -1,6 +1,7 @@
 /// The value that identifies the owner of a key: 20 bytes, random and new for every attempt.
 ///
-/// The last four bytes tell the adopters of a ticket apart, and are fixed for a lock with a minimum hold.
+/// The last four bytes tell the adopters of a ticket apart, and are fixed for a lock with a minimum hold or an
+/// ``Announcement``.
 ///
 /// The length follows the Redis documentation ("Distributed locks with Redis", the section on the single instance). On
 /// the wire the ID is 40 hexadecimal digits, so that a person can read it in redis-cli.
@@ -66,6 +67,18 @@ package struct OwnerID: Hashable, Sendable {
     }
 
     package var hasHoldMark: Bool { low == Self.holdMark }
+
+    /// The last eight digits of the ID of a request that will write an ``Announcement``: "lead" in ASCII.
+    private static let announcerMark: UInt32 = 0x6c65_6164
+
+    /// This ID, marked so that followers wait for the announcement; see ``LeaderRead``.
+    var withAnnouncerMark: OwnerID {
+        var marked = self
+        marked.low = Self.announcerMark
+        return marked
+    }
+
+    var hasAnnouncerMark: Bool { low == Self.announcerMark }
 
     /// Whether the two IDs are those of one ticket or of its adopters.
     package func isOfSameLease(as other: OwnerID) -> Bool { high == other.high && middle == other.middle }

@@ -1,7 +1,8 @@
 /// The value that a node stores under the key of a lock.
 ///
 /// For an exclusive lock, the value is `OWNER` or `OWNER LABEL`. `OWNER` is the owner ID in 40 hexadecimal digits.
-/// `LABEL` is the holder's name, in at most ``Limits/labelBytes`` bytes of printable ASCII.
+/// `LABEL` is the holder's name, in at most ``Limits/labelBytes`` bytes of printable ASCII. A leader's
+/// ``Announcement`` may follow.
 ///
 /// A label that is read from a node cannot be trusted, because any program may have written it. It is truncated if it
 /// is too long, and must be escaped before it is displayed.
@@ -55,7 +56,8 @@ package enum StoredValue: Hashable, Sendable {
         guard let ownerID = OwnerID(bytes.prefix(OwnerID.digits)), label.isEmpty || label.first == 0x20 else {
             return nil
         }
-        return (ownerID, cut(label.dropFirst()))
+        let announced = Announcement(endOf: label)?.stored.utf8.count ?? 0
+        return (ownerID, cut(label.dropFirst().dropLast(announced)))
     }
 
     /// Decodes a label or another program's value as text, truncated to the maximum length of a label.

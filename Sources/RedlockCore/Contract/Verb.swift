@@ -54,6 +54,8 @@ package enum Question: Hashable, Sendable {
     case persistence
     /// The holders of the key, its expiry, its fencing counter and its waiters.
     case key
+    /// Only the value of a lock's key, and its expiry. etcd reports the whole TTL, because the rest costs a request.
+    case holder
     /// The ``VersionedValue`` under the key, and its expiry. The node replies with ``Answer/key(_:)``.
     case value
 }

@@ -4,13 +4,14 @@
 /// driver and the simulator carry the directives out. With the same inputs, times and random numbers, both get the same
 /// decisions.
 ///
-/// Algorithm/Overview.swift explains the lock. This type routes inputs between ``Nodes`` and ``Sessions``, and
-/// coordinates the shutdown.
+/// Algorithm/Overview.swift explains the lock. This type routes inputs between ``Nodes``, ``Sessions`` and
+/// ``Followers``, and coordinates the shutdown.
 package struct Engine: Sendable {
     let policy: Policy
     var nodes: Nodes
     private(set) var sessions = Sessions()
     private var adminRequests = AdminRequests()
+    private var followers = Followers()
     private var pauses = ProcessPauses()
     private var clocks = ClientClocks()
     private var shutdown = Shutdown.notRequested
@@ -50,6 +51,7 @@ package struct Engine: Sendable {
         mutating get {
             guard shutdown != .done else { return .distantFuture }
             var next = min(min(sessions.deadline, adminRequests.deadline), nodes.subscriptionsDeadline(policy))
+            next = min(next, followers.deadline)
             for node in nodes.all {
                 next = min(next, nodes.deadline(of: node, isHolding: sessions.isHolding, policy: policy))
             }
@@ -133,6 +135,7 @@ extension Engine {
         case .release(let session): sessions.release(session, effects: &effects)
         case .cancel(let session): sessions.cancel(session, effects: &effects)
         case .adminRequest(let id, let request): adminRequests.begin(request, id: id, effects: &effects)
+        case .readLeader, .follow, .unfollow: handleFollowing(input, effects: &effects)
         case .connected(let node, let connection, let handshake):
             update(node, effects: &effects) { $0.handleHandshake(handshake, on: connection, into: &$1) }
         case .handshakeError(let node, let connection, let text):
@@ -156,21 +159,37 @@ extension Engine {
         finishInput(effects: &effects)
     }
 
+    private mutating func handleFollowing(_ input: Input, effects: inout Effects) {
+        switch (input, shutdown) {
+        case (.readLeader(let caller, let key), .notRequested):
+            followers.readLeader(of: key, for: caller, effects: &effects)
+        case (.follow(let key), .notRequested): followers.follow(key, effects: &effects)
+        case (.unfollow(let key), _): followers.unfollow(key, effects: &effects)
+        default: answerUnserved(input, effects: &effects)
+        }
+    }
+
+    /// Whether a command that has not been sent yet is still needed.
+    private func wants(_ purpose: Purpose) -> Bool { sessions.table.wants(purpose) && followers.wants(purpose) }
+
     private func update<Result>(_ node: Int, effects: inout Effects, by input: (inout Node, inout Batch) -> Result)
         -> Result
     {
-        effects.nodes.update(node, isWanted: { sessions.table.wants($0) }, in: &effects.batch, by: input)
+        effects.nodes.update(node, isWanted: { wants($0) }, in: &effects.batch, by: input)
     }
 
     private mutating func route(_ answer: Answer, of node: Int, connection: ConnectionID, effects: inout Effects) {
         // Call `nodes.update` directly. The wrapper `Engine.update` would copy the engine for each answer.
-        let match = effects.nodes.update(node, isWanted: { sessions.table.wants($0) }, in: &effects.batch) {
+        let match = effects.nodes.update(node, isWanted: { wants($0) }, in: &effects.batch) {
             node, batch in
-            node.handleAnswer(answer, on: connection, isWanted: { sessions.table.wants($0) }, into: &batch)
+            node.handleAnswer(answer, on: connection, isWanted: { wants($0) }, into: &batch)
         }
         guard let (sent, vote) = match else { return }
         if case .adminRequest(let id) = sent.purpose {
             return adminRequests.record(vote, answer: answer, from: node, id: id, into: &effects.batch)
+        }
+        if case .follow = sent.purpose {
+            return followers.record(answer, isLate: false, from: node, for: sent.purpose, effects: &effects)
         }
         sessions.record(vote, reply: (sent.command.verb, answer), from: node, for: sent.purpose, effects: &effects)
     }
@@ -184,6 +203,7 @@ extension Engine {
                 adminRequests.record(.failed(failure), answer: nil, from: node, id: id, into: &effects.batch)
             } else {
                 sessions.receive(event, of: node, effects: &effects)
+                if !followers.isEmpty { followers.receive(event, of: node, effects: &effects) }
             }
         }
     }
@@ -211,6 +231,7 @@ extension Engine {
         }
         adminRequests.handleTimer(&effects.batch)
         sessions.handleTimer(effects: &effects)
+        followers.handleTimer(effects: &effects)
         effects.nodes.handleSubscriptionsTimer(&effects.batch)
     }
 }
@@ -223,6 +244,7 @@ extension Engine {
         shutdown = .awaitingSessions
         effects.batch.isShuttingDown = true
         sessions.shutDown(effects: &effects)
+        followers.shutDown(effects: &effects)
         effects.nodes.hurryProbes(at: effects.batch.context)
     }
 
@@ -270,8 +292,9 @@ extension Engine {
         case .adminRequest(let id, _):
             effects.answer(
                 .adminAnswered(id, AdminRequests.answersAfterShutdown(nodes: effects.nodes.all.count, at: effects.now)))
-        case .start, .drop, .release, .beginWork, .cancel, .connected, .handshakeError, .disconnected, .answers,
-            .pushed, .timer, .shutdown, .votesEnded:
+        case .readLeader(let caller, let key): effects.answer(.leadership(.unknown, of: key, callers: [caller]))
+        case .start, .drop, .release, .beginWork, .cancel, .follow, .unfollow, .connected, .handshakeError,
+            .disconnected, .answers, .pushed, .timer, .shutdown, .votesEnded:
             break
         }
     }
@@ -325,6 +348,7 @@ extension Engine {
     package mutating func dueParts(at now: Instant) -> [String] {
         var parts: [String] = []
         if sessions.deadline <= now { parts.append("a lock") }
+        if followers.deadline <= now { parts.append("a follower") }
         if nodes.subscriptionsDeadline(policy) <= now { parts.append("a subscription") }
         for node in nodes.all where nodes.deadline(of: node, isHolding: sessions.isHolding, policy: policy) <= now {
             parts.append("node \(node)")

@@ -49,7 +49,16 @@ struct LocalQueueID: Hashable, Sendable {
     static let none = LocalQueueID(index: 0, generation: .max)
 }
 
-/// Identifies an admin request. The driver chooses the ID.
+/// Who receives the reply to a subscription.
+enum Subscriber: Hashable, Sendable {
+    case waiters(LocalQueueID)
+    /// The ``Follower`` with this index.
+    case follower(Int)
+
+    var topic: Channel.Topic { if case .follower = self { .leader } else { .turns } }
+}
+
+/// Identifies an admin request, or a single read of a leader. The driver chooses the ID.
 package struct AdminRequestID: Hashable, Sendable {
     package let number: UInt64
 
@@ -70,6 +79,8 @@ enum Purpose: Hashable, Sendable {
     /// The renewal of a ``Standby``'s queue entry.
     case standby(SessionID)
     case adminRequest(AdminRequestID)
+    /// A read of the ``Follower`` with this index.
+    case follow(Int32, read: UInt32)
     /// No session or admin request waits for the answer.
     case none
 
@@ -80,7 +91,7 @@ enum Purpose: Hashable, Sendable {
         case .attempt(let session, _), .raise(let session, _, _), .extend(let session, _), .repair(let session, _),
             .release(let session), .lookup(let session), .standby(let session):
             session
-        case .adminRequest, .none: nil
+        case .adminRequest, .follow, .none: nil
         }
     }
 }

@@ -23,6 +23,11 @@ package enum Input: Sendable {
     case cancel(SessionID)
     /// Send administrative commands to the nodes. These commands belong to no session.
     case adminRequest(AdminRequestID, AdminRequest)
+    /// Read who leads now, and answer with ``CallerAnswer/leadership(_:of:callers:)``.
+    case readLeader(AdminRequestID, ResourceKey)
+    /// Report who leads, and then each change, until ``unfollow(_:)``.
+    case follow(ResourceKey)
+    case unfollow(ResourceKey)
     /// A new connection is open and authenticated, and the server has identified itself.
     indirect case connected(node: Int, ConnectionID, Handshake)
     /// The node answered a command of the handshake with an error. If the handshake then times out, this error may be
@@ -64,8 +69,8 @@ package enum Directive: Sendable {
     case broadcast(Command, to: NodeSet, id: BroadcastID, awaiting: NodeSet)
     case send(Command, to: Int)
     /// Subscribe to the channel of this key on the subscription connection.
-    case subscribe(key: [UInt8], node: Int)
-    case unsubscribe(key: [UInt8], node: Int)
+    case subscribe(key: [UInt8], node: Int, topic: Channel.Topic = .turns)
+    case unsubscribe(key: [UInt8], node: Int, topic: Channel.Topic = .turns)
     /// The commands in this list have finished: the node has answered, failed or timed out. Each element identifies one
     /// node's command within a broadcast.
     case endParts([BroadcastPart])
@@ -111,6 +116,8 @@ package enum CallerAnswer: Sendable {
     case detached(SessionID, wasHeld: Bool)
     /// The result of an admin request: each node's answers.
     case adminAnswered(AdminRequestID, [AdminRequest.Answers])
+    /// The leadership of a lock has changed, or was read for these callers.
+    indirect case leadership(Leadership, of: ResourceKey, callers: [AdminRequestID])
 }
 
 /// An event that is reported to observers. No decision depends on a report.

@@ -28,6 +28,8 @@ package struct AcquireRequest: Hashable, Sendable {
     package var minimumHold: Nanoseconds?
     /// The clock reading from which fencing tokens are proposed; nil if the request needs no fencing token.
     package var wallClock: WallClockReading?
+    /// The ``Announcement/encodedText`` that the lease's renewals write; nil for none. It needs a fencing token.
+    package var announcedText: [UInt8]?
 
     package init(
         key: [UInt8], ttl: Nanoseconds, deadline: Instant, maximumAttempts: Int? = nil, autoRenew: Bool = false,

@@ -1,5 +1,5 @@
-/// A second connection to a node, which notifies waiters of releases. It subscribes to the channels of the resources
-/// that requests are waiting for.
+/// A second connection to a node, which notifies waiters of releases, and followers of a new leader. It subscribes to
+/// the channels of their resources.
 ///
 /// After a failure, the listener reconnects with a backoff. It becomes idle when no request has waited for a while, or
 /// when the node's command connection closes.
@@ -17,9 +17,8 @@ struct Listener: Sendable {
     private let node: Int
     private var state = State.idle
     private var dialer: Dialer
-    /// The subscriptions that the node has not answered yet, oldest first. Each is identified by the ``LocalQueue``
-    /// (this process's waiters for one lock) that requested it.
-    private var unanswered = Deque<LocalQueueID>()
+    /// The subscriptions that the node has not answered yet, oldest first.
+    private var unanswered = Deque<Subscriber>()
     /// The time at which to retry a refused subscription; nil if the node has refused none on this connection.
     private var deniedUntil: Instant?
     /// Whether notifications from this node are failing. Set when a subscription is refused, the connection breaks, or
@@ -77,14 +76,14 @@ struct Listener: Sendable {
 
     /// Subscribes to the channels of a resource. Returns false if there is no connection, or the node denies
     /// subscriptions.
-    mutating func subscribe(to key: ResourceKey, for id: LocalQueueID, into batch: inout Batch) -> Bool {
+    mutating func subscribe(to key: ResourceKey, for subscriber: Subscriber, into batch: inout Batch) -> Bool {
         guard isReady, deniedUntil == nil else { return false }
         let names = key.names
         for (position, name) in names.enumerated() {
             // Each resource of a lock has its own channel. The waiters need only one result for the whole lock, so they
             // get only the reply to the last subscription.
-            unanswered.append(position == names.count - 1 ? id : .none)
-            batch.directives.append(.subscribe(key: name.bytes, node: node))
+            unanswered.append(position == names.count - 1 ? subscriber : .waiters(.none))
+            batch.directives.append(.subscribe(key: name.bytes, node: node, topic: subscriber.topic))
         }
         return true
     }

@@ -32,9 +32,10 @@ extension Node {
 
     mutating func sendChecks(before vote: PendingCommand.Content, into batch: inout Batch) {
         if sampleDeadline(batch.policy) <= batch.now { sampleClock(&batch) }
-        // Check the server for data loss before a renewal, unless the last check is very recent. If the renewal finds
-        // its key missing, the client then knows whether a data loss explains that.
-        probeIfDue(maximumAge: vote.command.isExtension ? Limits.probeIntervalOfRenewals : .forever, into: &batch)
+        // Check the server for data loss before a renewal or a follower's read, unless the last check is very recent.
+        // If the key is missing, the client then knows whether a data loss explains that.
+        let expectsKey = if case .follow = vote.purpose { true } else { vote.command.isExtension }
+        probeIfDue(maximumAge: expectsKey ? Limits.probeIntervalOfRenewals : .forever, into: &batch)
         confirmIfDue(isHolding: vote.command.isExtension, into: &batch)
     }
 

@@ -19,7 +19,7 @@ struct Nodes: Sendable {
         case subscriptionsLost
         /// The node's notifications are no longer reliable; see ``Listener/isFailing``.
         case listenerFailed
-        case subscription(LocalQueueID?, isConfirmed: Bool)
+        case subscription(Subscriber?, isConfirmed: Bool)
         case received(Channel.Message, ResourceKey)
     }
 
@@ -27,7 +27,9 @@ struct Nodes: Sendable {
     private var nodes: [Node]
     /// The time at which this client started; nil once it has had a grant. See ``OutageAllowance``.
     var startingSince: Instant?
+    /// Whether waiters need subscriptions.
     private(set) var wantsSubscriptions = false
+    private var isFollowing = false
     /// When to close the subscription connections because they are unused.
     private var listenersCloseAt = Instant.distantFuture
     private var broadcasts: UInt64 = 0
@@ -253,6 +255,11 @@ extension Nodes {
         return next
     }
 
+    mutating func reportUnreadableLeader(on node: Int, reason: String, into batch: inout Batch) {
+        nodes[node].trust.warn(
+            .leader, report: .unverified(node: node, "cannot read the leader (\(reason))"), into: &batch)
+    }
+
     mutating func reportVanishedKey(on node: Int, early: Nanoseconds, into batch: inout Batch) {
         nodes[node].trust.reportEarlyExpiry(.keyVanished(node: node, early: early), into: &batch)
     }
@@ -272,11 +279,13 @@ extension Nodes {
 
     /// Subscribes to the channels of a resource. Returns false if that is not possible now. Starts to open a
     /// subscription connection if needed, and ``Event/listening`` reports when that connection is ready.
-    mutating func subscribe(to key: ResourceKey, on node: Int, for id: LocalQueueID, into batch: inout Batch) -> Bool {
-        wantsSubscriptions = true
+    mutating func subscribe(to key: ResourceKey, on node: Int, for subscriber: Subscriber, into batch: inout Batch)
+        -> Bool
+    {
+        if subscriber.topic == .turns { wantsSubscriptions = true }
         listenersCloseAt = .distantFuture
         listen(node, into: &batch)
-        return nodes[node].listener.subscribe(to: key, for: id, into: &batch)
+        return nodes[node].listener.subscribe(to: key, for: subscriber, into: &batch)
     }
 
     /// Unsubscribes from the channels of these resources on the target nodes.
@@ -289,6 +298,12 @@ extension Nodes {
         }
         guard isLast else { return }
         wantsSubscriptions = false
+        if !isFollowing { listenersCloseAt = batch.now + Limits.listenerLinger }
+    }
+
+    /// Records whether any follower needs subscriptions.
+    mutating func setFollowing(_ isNeeded: Bool, into batch: inout Batch) {
+        guard exchange(&isFollowing, with: isNeeded), !isNeeded, !wantsSubscriptions else { return }
         listenersCloseAt = batch.now + Limits.listenerLinger
     }
 
@@ -299,7 +314,8 @@ extension Nodes {
 
     /// Opens a subscription connection if one is needed and the node's command connection is open.
     private mutating func listen(_ node: Int, into batch: inout Batch) {
-        guard wantsSubscriptions, nodes[node].listener.isIdle, nodes[node].isConnected, nodes[node].trust.alias == nil
+        guard wantsSubscriptions || isFollowing, nodes[node].listener.isIdle, nodes[node].isConnected,
+            nodes[node].trust.alias == nil
         else { return }
         nodes[node].listener.dial(&batch)
     }

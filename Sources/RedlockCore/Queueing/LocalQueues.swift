@@ -222,7 +222,7 @@ extension LocalQueues {
 
     private mutating func subscribe(_ index: Int, on node: Int, effects: inout Effects) {
         if effects.nodes.subscribe(
-            to: queues[index].key, on: node, for: queues.id(of: index), into: &effects.batch)
+            to: queues[index].key, on: node, for: .waiters(queues.id(of: index)), into: &effects.batch)
         {
             queues[index].subscribed?.insert(node)
         }

@@ -32,11 +32,13 @@ struct Standby: Sendable {
         latest = holder
     }
 
-    /// Returns the time of the next renewal or attempt. Renewals are 1 to 1.5 fallback delays apart, and fall on
-    /// multiples of half that delay.
-    func wakeUp(at context: borrowing Context) -> Instant {
+    /// Returns the time of the next renewal or attempt.
+    func wakeUp(at context: borrowing Context) -> Instant { min(expiry, Self.nextRenewal(at: context)) }
+
+    /// Renewals are 1 to 1.5 fallback delays apart, and fall on multiples of half that delay.
+    static func nextRenewal(at context: borrowing Context) -> Instant {
         let step = max(context.policy.fallbackDelay.count / 2, 1)
-        return min(expiry, Instant(nanoseconds: (context.now.nanoseconds / step + 3) * step))
+        return Instant(nanoseconds: (context.now.nanoseconds / step + 3) * step)
     }
 
     mutating func beginRenewal() { previous = latest }

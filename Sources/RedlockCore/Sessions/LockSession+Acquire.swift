@@ -10,7 +10,9 @@ extension LockSession {
 
     /// Sends `SET key ownerID NX PX ttl` to all nodes, or the script that also handles waiters and fencing.
     mutating func acquire(_ acquisition: Verb.Acquisition, effects: inout Effects) -> Outcome? {
-        let ownerID = request.minimumHold == nil ? effects.newOwnerID() : effects.newOwnerID().withHoldMark
+        var ownerID = effects.newOwnerID()
+        if request.minimumHold != nil { ownerID = ownerID.withHoldMark }
+        if request.announcedText != nil { ownerID = ownerID.withAnnouncerMark }
         machine.beginAttempt(as: ownerID, proposedToken: acquisition.proposedToken, at: effects.context)
         // Clear the previous attempt's refusals. A plain SET has no previous attempt, and skipping the call saves a
         // heap allocation.

@@ -63,6 +63,11 @@ struct LockSession: Sendable {
             command.ticket = adoption.ownerID
             command.scriptMode = .source
         }
+        // Only a granted lease has its final token. The source keeps the command out of batches, which announce nothing.
+        if let text = request.announcedText, !machine.isUndecided, let token = machine.attempt.fencing?.token {
+            command.announcement = Announcement(fencingToken: token, encodedText: String(decoding: text, as: UTF8.self))
+            command.scriptMode = .source
+        }
         return command
     }
 
@@ -78,7 +83,7 @@ struct LockSession: Sendable {
         case .lookup: machine.isUndecided
         case .standby: machine.state == .idle
         case .repair: false
-        case .release, .adminRequest, .none: true
+        case .release, .adminRequest, .follow, .none: true
         }
     }
 

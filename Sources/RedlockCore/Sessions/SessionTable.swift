@@ -52,7 +52,7 @@ struct SessionTable: Sendable {
     /// Whether a command that had to wait for a connection is still needed.
     func wants(_ purpose: Purpose) -> Bool {
         switch purpose {
-        case .release, .adminRequest, .none: true
+        case .release, .adminRequest, .follow, .none: true
         default: purpose.session.flatMap(index).map { sessions[$0].wants(purpose) } ?? false
         }
     }

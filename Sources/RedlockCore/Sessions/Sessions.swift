@@ -121,7 +121,7 @@ extension Sessions {
                 notify(index, by: node, effects: &effects)
             }
         case .release: table[index].recordReleaseVote(vote, from: node, effects: &effects)
-        case .adminRequest, .none: break
+        case .adminRequest, .follow, .none: break
         }
     }
 
@@ -156,11 +156,12 @@ extension Sessions {
         case .listening: localQueues.subscribeAll(on: node, effects: &effects)
         case .subscriptionsLost: localQueues.forgetSubscriptions(on: node)
         case .listenerFailed: beginPolling(effects: &effects)
-        case .subscription(let id?, isConfirmed: false): localQueues.forgetSubscription(of: id, on: node)
-        case .subscription(let id, _):
+        case .subscription(.waiters(let id), isConfirmed: false): localQueues.forgetSubscription(of: id, on: node)
+        case .subscription(.waiters(let id), isConfirmed: true):
             // A release may have been published before the subscription took effect. So wake the first waiter as if the
             // lock had been released.
-            if let head = id.flatMap(localQueues.head) { notify(head, by: node, effects: &effects) }
+            if let head = localQueues.head(of: id) { notify(head, by: node, effects: &effects) }
+        case .subscription: break
         case .received(let message, let name):
             for head in localQueues.heads(listeningTo: name) {
                 switch message {
@@ -168,6 +169,7 @@ extension Sessions {
                     guard order == table[head].queue?.entry.order else { continue }
                     notify(head, by: node, isTurn: true, effects: &effects)
                 case .free: notify(head, by: node, effects: &effects)
+                case .leaderChanged: break
                 }
             }
         }

@@ -58,7 +58,8 @@ extension Script {
         """)
 
     /// Deletes the lock keys that have our owner ID, like the script in the Redis documentation ("Distributed locks
-    /// with Redis"). Then reserves each free key for its first waiter, and notifies that waiter.
+    /// with Redis"). Then reserves each free key for its first waiter, and notifies that waiter. The followers of an
+    /// ``Announcement`` are notified too.
     ///
     /// - KEYS: the lock keys; their wait queues.
     /// - ARGV: 1 to 5 as in ``queueHelpers``.
@@ -79,6 +80,9 @@ extension Script {
             if value and ownerOf(value) == ownerOf(ARGV[1]) then
                 redis.call('DEL', KEYS[index])
                 deleted[index] = true
+                if string.find(value, '\\t', 1, true) then
+                    \(notifyFollowers(of: "KEYS[index]"))
+                end
             end
         end
         local result = next(deleted) and 1 or 0
@@ -134,6 +138,39 @@ extension Script {
         end
         return state == 1 and 1 or 2
         """)
+
+    /// Renews a leader's lock as ``extend`` or ``repair`` does, and writes its ``Announcement`` unless the key has it.
+    ///
+    /// - KEYS: the lock key.
+    /// - ARGV: the value of the lock, with the announcement; the TTL in ms; `repair`, or an empty string.
+    /// - Returns the result of ``extend`` or ``repair``.
+    package static let announce = Script(
+        """
+        \(keyHelpers)
+        \(ownershipHelpers)
+        local state = ownership(1)
+        if state == -1 or state == 0 and ARGV[3] == '' then
+            return state
+        elseif state == 0 then
+            redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
+            \(notifyFollowers(of: "KEYS[1]"))
+            return 2
+        end
+        local isNews = string.match(redis.call('GET', KEYS[1]), '\\t.*') ~= string.match(ARGV[1], '\\t.*')
+        -- A server that is out of memory refuses the SET, but must still renew the lock.
+        local left = math.max(redis.call('PTTL', KEYS[1]), 1)
+        if isNews and redis.pcall('SET', KEYS[1], ARGV[1], 'PX', left).ok then
+            \(notifyFollowers(of: "KEYS[1]"))
+        end
+        prolong(KEYS[1], ARGV[2])
+        return 1
+        """)
+
+    /// Returns a Lua statement that notifies the followers of a lock. If it is denied, they poll.
+    private static func notifyFollowers(of key: String) -> String {
+        let message = String(decoding: Channel.Message.leaderChanged.payload, as: UTF8.self)
+        return "redis.pcall('PUBLISH', '\(Channel.prefix)' .. \(key) .. ' \(KeySpace.leaderChannel)', '\(message)')"
+    }
 
     /// Releases a lock before its minimum hold time has passed. Instead of deleting the key, sets its TTL to the rest
     /// of the minimum hold time.

@@ -61,9 +61,15 @@ package struct KeySpace: Hashable, Sendable {
         return tagged
     }
 
+    /// The last word of the channel that all followers of a lock share.
+    static let leaderChannel = "leader"
+
+    /// What follows the key in the name of a channel.
+    func channelSuffix(of topic: Channel.Topic) -> String { " \(topic == .leader ? Self.leaderChannel : ownChannel)" }
+
     func untagged(_ push: Push) -> Push {
         guard case .message(let message, let key) = push else { return push }
-        let suffix = ownChannel.utf8.count + 1
+        let suffix = channelSuffix(of: message.topic).utf8.count
         return .message(message, key: [UInt8](key.dropFirst(tag.count).dropLast(suffix)))
     }
 }

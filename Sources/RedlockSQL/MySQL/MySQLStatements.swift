@@ -196,7 +196,7 @@ enum MySQLStatements {
         return keys.isEmpty ? [] : [text]
     }
 
-    private static let freeing = "UPDATE redlock SET owner = '', expires = '1970-01-01'"
+    private static let freeing = "UPDATE redlock SET owner = '', expires = '1970-01-01', holder = ''"
     private static let insert = "INSERT INTO redlock (resource, owner, expires, holder)"
 
     /// The clause that overwrites an existing row, unless another owner ID holds the key. The column `owner` must be

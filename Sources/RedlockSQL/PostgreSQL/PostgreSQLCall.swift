@@ -41,7 +41,12 @@ extension SQLStatement {
         case .extend(let key, let ownerID, let milliseconds): return own(.extend, key, ownerID, milliseconds)
         case .shorten(let key, let ownerID, let milliseconds): return own(.shorten, key, ownerID, milliseconds)
         case .pass(let key, let ownerID, let next, let label):
-            return [.prepared(.pass, [.bytes(key), .text(ownerID.description), .text(next.description), .text(label)])]
+            let channel = PostgreSQLChannel(key)
+            let parameters: [PostgreSQLCall.Parameter] = [
+                .bytes(key), .text(ownerID.description), .text(next.description), .text(label), .text(channel.name),
+                .text(String(channel.number)),
+            ]
+            return [.prepared(.pass, parameters)]
         case .raise(let key, let ownerID, let token, _): return own(.raise, key, ownerID, token)
         case .state(let key): return [.prepared(.state, [.bytes(key)])]
         case .clear(let key, let ownerID):

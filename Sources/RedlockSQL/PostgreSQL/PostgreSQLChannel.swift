@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// The LISTEN/NOTIFY channel that tells the waiters for one key whose turn it is.
+/// The LISTEN/NOTIFY channel that tells the waiters for one key whose turn it is, and its followers of each change.
 ///
 /// NOTIFY serializes commits across the whole server, so a release notifies only if there is a subscriber. Each
 /// subscriber holds a shared advisory lock on the channel's number. A releasing client detects subscribers by trying to

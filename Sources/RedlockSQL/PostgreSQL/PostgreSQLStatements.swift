@@ -70,7 +70,8 @@ struct PostgreSQLStatements {
         case .shorten:
             changeOwn("expires = \(end("$3::bigint"))") + "TABLE changed"
         case .pass:
-            changeOwn("owner = $3::text, holder = $4::text") + "TABLE changed"
+            changeOwn("owner = $3::text, holder = $4::text", if: "\(Self.lasts) AND (owner, holder) <> ($3, $4)")
+                + "SELECT \(Self.notificationOfFollowers) FROM changed"
         case .raise:
             changeOwn("fencing_token = $3::bigint", if: "\(Self.lasts) AND \(highest) < $3") + "TABLE changed"
         case .state:
@@ -178,7 +179,12 @@ struct PostgreSQLStatements {
         "ctid = (SELECT ctid FROM \(table) WHERE ctid = location AND expires <= clock_timestamp() FOR NO KEY UPDATE SKIP LOCKED)"
     }
 
-    private static let freed = "owner = '', expires = 'epoch'"
+    private static let freed = "owner = '', expires = 'epoch', holder = ''"
+
+    /// `$5` and `$6` are the channel's name and number.
+    private static let notificationOfFollowers = PostgreSQLChannel.notification(
+        "SELECT '\(String(decoding: Channel.Message.leaderChanged.payload, as: UTF8.self))'::text", name: "$5",
+        number: "$6")
 
     /// The batched form of ``Name/take`` and ``Name/free``, with arrays as parameters.
     ///

@@ -29,7 +29,9 @@ final class InterceptedTransport: Transport {
     }
     func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) { transport.listen(node, handler) }
     func stopListening(_ node: Int) { transport.stopListening(node) }
-    func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) { transport.subscribe(isWanted, to: key, at: node) }
+    func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic, at node: Int) {
+        transport.subscribe(isWanted, to: key, topic: topic, at: node)
+    }
     func flush() {
         transport.flush()
         onFlush()

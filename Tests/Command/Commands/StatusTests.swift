@@ -180,6 +180,22 @@ struct StatusTests {
         try await cluster.expect("\(status) --max-age 26h r", exits: 69)
     }
 
+    @Test("status checks a job against its schedule, and is silent if the last run is done")
+    func schedule() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let yearly = "--schedule @yearly --time-zone UTC"
+        let status = "$R status $LOOK \(yearly)"
+        try await cluster.expect("\(status) r", exits: 1, saying: "has not done its run of", "never ran", "is overdue")
+        try await cluster.expect("$RUN \(yearly) r -- true")
+        #expect(try await cluster.expect("\(status) r") == [])
+        try await cluster.expect("\(status) --json r", saying: #""next_due_unix":"#, #""done":true,"overdue":false"#)
+        try await cluster.expect("$R status $LOOK --every 1m r", exits: 1, saying: "has not done")
+        try await cluster.expect("TZ=Asia/Tokyo $R status $LOOK --schedule @yearly r", exits: 64, saying: "--time-zone")
+        try await cluster.expect("\(status) --prefix r", exits: 64, saying: "--prefix")
+        cluster.nodes[0].kill()
+        try await cluster.expect("\(status) r", exits: 69)
+    }
+
     @Test("status counts a waiter until it holds the lock")
     func waiterCount() async throws {
         let cluster = try await startCluster(nodes: 1)

@@ -53,6 +53,19 @@ struct ForeverTests {
             """, saying: "one stopped two")
     }
 
+    @Test("status shows the text of --announce, escaped, and a wrong use is refused")
+    func announce() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let run = #"$RUN --forever --announce $'http://ü\e[2J"\n' r --"#
+        try await cluster.expect("\(run) $R status $LOOK r", saying: #"it announces 'http://ü\u{1b}[2J"\n'"#)
+        try await cluster.expect("\(run) $R status $LOOK r other", exits: 1, saying: "announced", #"http://ü\u{1b}"#)
+        try await cluster.expect("\(run) $R status $LOOK --json r", saying: #""announced":"http://ü\u001b[2J\"\n""#)
+        try await cluster.expect("$RUN --announce a r -- true", exits: 64, saying: "--announce needs --forever")
+        try await cluster.expect("$RUN --forever --announce a --shared r -- true", exits: 64, saying: "--shared")
+        try await cluster.expect("$RUN --forever --announce a r s -- true", exits: 64, saying: "several resources")
+        try await cluster.expect("$RUN --forever --announce $(printf %01025d 0) r -- true", exits: 64, saying: "1024")
+    }
+
     @Test("--forever keeps the kind of lock: readers run together, and several names are all locked")
     func kinds() async throws {
         let cluster = try await startCluster(nodes: 1)

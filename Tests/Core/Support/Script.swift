@@ -110,6 +110,7 @@ final class Script {
     private(set) var foundGone: [SessionID] = []
     /// The ends of validity of leases in doubt.
     private(set) var unconfirmedLeases: [Instant] = []
+    private(set) var leaderships: [(leadership: Leadership, callers: [UInt64])] = []
     /// How far the client's wall clock is ahead of its boot clock; nil if the driver does not read it.
     var wallLead: Nanoseconds?
     /// Whether several requests may listen to one channel.
@@ -233,6 +234,12 @@ extension Script {
     }
 
     func answers(_ adminRequest: Int) -> [AdminRequest.Answers]? { adminRequests[adminRequest] }
+
+    func follow() { handle(.follow(ResourceKey(bytes: Array("resource".utf8)))) }
+    func unfollow() { handle(.unfollow(ResourceKey(bytes: Array("resource".utf8)))) }
+    func readLeader(as caller: UInt64) {
+        handle(.readLeader(AdminRequestID(number: caller), ResourceKey(bytes: Array("resource".utf8))))
+    }
 
     func shutdown() { handle(.shutdown) }
 
@@ -529,7 +536,7 @@ extension Script {
             nodes[node].server.marker = text
             return .granted
         case .ask(.clock): return .clock(microseconds: (now.nanoseconds + nodes[node].clockOffset.count) / 1_000)
-        case .ask(.key):
+        case .ask(.key), .ask(.holder):
             return .key(
                 KeyReport(
                     value: held.map { .lock($0.ownerID, label: "") }, remaining: (held?.expiry ?? now) - now,
@@ -731,14 +738,14 @@ extension Script {
             for node in targets { send(command, to: node) }
         case .send(let command, let node):
             send(command, to: node)
-        case .subscribe(let key, let node):
+        case .subscribe(let key, let node, _):
             if !nodes[node].isListening { complain("a subscription to node \(node), which has no listener") }
             // A request for several resources subscribes by itself.
             if nodes[node].subscriptions.contains(where: { $0.key == key }), !sharesChannels {
                 complain("subscribed twice")
             }
             nodes[node].subscriptions.append((key, false))
-        case .unsubscribe(let key, let node):
+        case .unsubscribe(let key, let node, _):
             if !nodes[node].subscriptions.contains(where: { $0.key == key }) { complain("never subscribed") }
             nodes[node].subscriptions.removeAll { $0.key == key }
             nodes[node].unsubscriptions += 1
@@ -817,6 +824,7 @@ extension Script {
         case .detached(let id, let isForgotten):
             // For its holder here, that is the end of the lease.
             if isForgotten { accounts[id]!.released += 1 }
+        case .leadership(let leadership, _, let callers): leaderships.append((leadership, callers.map(\.number)))
         case .stepsDown(let id):
             if !session(of: id).request.isScoped { complain("a step down of a lease without a body") }
         case .adminAnswered(let id, let answers):

@@ -28,6 +28,7 @@ extension Answer {
             let waiters = report.waiters.map { "\($0.order) \($0.want)" }
             return
                 "key(\(form), \(ownerIDs) of \(report.holderCount), waiters \(waiters), number \(report.fencingCounter ?? -1))"
+                + (report.announcement?.stored ?? "")
         default: return "\(self)"
         }
     }

@@ -100,7 +100,7 @@ final class Comparison {
             let names = command.names.map { String(decoding: $0, as: UTF8.self) }
             let words =
                 "\(command.operation) \(command.mode) \(command.entry.map { "\($0)" } ?? "") \(names) \(command.ownerID.description.dropFirst(16).prefix(4))"
-            let real = untimed(real, like: model)
+            let real = untimed(real, to: command, like: model)
             // A key of etcd may get a lease that is a second old, and its time is rounded down.
             let earliest = model.time - slack - min(overtime, .seconds(2))
             let isInTime = (earliest...model.time + slack + overtime + renewal).contains(real.time)
@@ -110,6 +110,7 @@ final class Comparison {
             log.append("\(words): \(real.comparable)")
             let name = command.verb.map { "\($0)" } ?? "\(command.operation)"
             if case .refused(let blocker, _, _, _) = real { seen.insert(String("\(blocker)".prefix { $0 != "(" })) }
+            if case .key(let report) = real, report.announcement != nil { seen.insert("announcement") }
             seen.insert("\(name.prefix { $0 != "(" }) \(real.comparable.prefix { $0 != "(" })")
         }
         try hear(expected.flatMap(\.messages))
@@ -117,8 +118,12 @@ final class Comparison {
     }
 
     /// Gives etcd's refusal the model's time if other waiters are ahead. etcd may then report none, or the first
-    /// waiter's.
-    private func untimed(_ real: Answer, like model: Answer) -> Answer {
+    /// waiter's. Its read of the holder gets the model's time too, if it reports at least as much.
+    private func untimed(_ real: Answer, to command: Command, like model: Answer) -> Answer {
+        if subject.capabilities == .etcd, command.operation == .ask(.holder), case .key(var report) = real {
+            report.remaining = min(report.remaining, model.time)
+            return .key(report)
+        }
         guard subject.capabilities == .etcd, case .refused(let blocker, let remaining, let owner, let ahead) = real,
             ahead > 0,
             remaining == nil || blocker == .waiter
@@ -155,7 +160,7 @@ extension Comparison {
                         continue
                     }
                     let model = story.execute(command, needsScript: false, at: before)
-                    let real = untimed(real, like: model.answer)
+                    let real = untimed(real, to: command, like: model.answer)
                     try require(real.comparable == model.answer.comparable, "\(command): \(real), not \(model.answer)")
                     let tolerance = wall - storyBegan + overtime + .seconds(1)
                     try require(abs((real.time - model.answer.time).count) <= tolerance.count, "\(command): \(real)")
@@ -253,18 +258,25 @@ extension Comparison {
         guard subject.capabilities.hasChannels else { return }
         // Redis 8.8 takes no subscription while it is out of memory.
         setOutOfMemory(false)
-        transports[2].subscribe(to: story.names[0])
-        while true {
-            if case .pushes(let pushes) = try next(of: transports[2]), pushes.contains(.subscribed) { return }
+        for topic in [Channel.Topic.turns, .leader] {
+            transports[2].subscribe(to: story.names[0], topic: topic)
+            while true {
+                if case .pushes(let pushes) = try next(of: transports[2]), pushes.contains(.subscribed) { break }
+            }
         }
     }
 
     /// Waits for the messages of one batch. One that should not have been sent shows with the next.
     private func hear(_ messages: [Channel.Message]) throws {
-        // PostgreSQL sends further messages to cover concurrent transactions, and equal ones of a transaction once.
+        // PostgreSQL sends further messages to cover concurrent transactions, and equal ones of a transaction once. Its
+        // followers hear the waiters' message of a release, so any message stands for theirs.
         let isExact = subject.capabilities != .postgreSQL
+        let isAnyExpected = !messages.isEmpty
+        let messages = isExact ? messages : messages.filter { $0 != .leaderChanged }
         var heard: [Channel.Message] = []
-        while isExact ? heard.count < messages.count : !Set(messages).isSubset(of: heard) {
+        while isExact
+            ? heard.count < messages.count : !Set(messages).isSubset(of: heard) || isAnyExpected && heard.isEmpty
+        {
             guard case .pushes(let pushes) = try next(of: transports[2]) else { continue }
             for case .message(let message, story.names[0]) in pushes { heard.append(message) }
         }

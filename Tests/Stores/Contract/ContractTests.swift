@@ -13,7 +13,7 @@ struct ContractTests {
         "extend missing", "repair repaired",
         "repair granted", "repair refused", "raise granted", "raise tooLow", "raise refused", "raise missing",
         "release released", "release granted", "release refused", "release missing", "ask key",
-        "keepPlace refused", "keepPlace missing", "holder", "waiter",
+        "keepPlace refused", "keepPlace missing", "holder", "waiter", "announcement",
     ]
 
     /// The further reasons for a refusal, on stores that have all kinds of locks.

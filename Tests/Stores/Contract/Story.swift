@@ -70,10 +70,12 @@ extension Story {
         let choice = Int.random(in: 0..<25, using: &random)
         guard choice < 23 else { return keepPlace(in: random.choose(names.indices), &random) }
         guard choice < 20 else { return commandForValue(version: number, &random) }
-        guard choice >= 3 else { return Command(asking: .key, key: random.choose(names)) }
+        guard choice >= 3 else { return Command(asking: random.choose([.key, .holder]), key: random.choose(names)) }
         var command = takes.isEmpty || choice < 10 ? take(ttl, number, &random) : followUp(ttl, number, &random)
         if Bool.random(using: &random) { command.scriptMode = .source }
         if command.isAcquire || command.verb == .release() { command.entry = entry(&random) }
+        // A leader does not wait when it releases.
+        if command.announcement != nil { command.entry = nil }
         // A plain SET has no entry.
         if case .acquire(_, .plain) = command.verb { command.entry = nil }
         return command
@@ -174,7 +176,14 @@ extension Story {
         }
         if take.mode == .exclusive { verbs.append(.release(keeping: .lock(milliseconds: ttl))) }
         guard take.mode != .exclusive || random.next() % 5 > 0 else { return passing(take, ttl: ttl, &random) }
-        return Command(.verb(random.choose(verbs)), key: take.key, ownerID: take.ownerID, mode: take.mode)
+        var command = Command(.verb(random.choose(verbs)), key: take.key, ownerID: take.ownerID, mode: take.mode)
+        // Only a leader announces. It has no minimum hold, and its renewals all have the same announcement.
+        guard take.mode == .exclusive, case .acquire(_, .fenced(let token)) = take.verb else { return command }
+        if case .release(.lock) = command.verb { command.operation = .verb(.extend(milliseconds: ttl)) }
+        let text = token % 3 == 0 ? "" : String(repeating: "ab+/", count: token % 3 == 1 ? 342 : 1)
+        command.announcement = Announcement(fencingToken: token, encodedText: text)
+        command.scriptMode = .source
+        return command
     }
 
     /// An adopter's renewal, or its return of the key. One of the two owner IDs is that of `take`.

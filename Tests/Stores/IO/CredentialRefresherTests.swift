@@ -26,7 +26,7 @@ struct CredentialRefresherTests {
         func listen(_ node: Int, _ handler: @escaping (ConnectionEvent) -> Void) {}
         func stopListening(_ node: Int) {}
         func send(_ command: Command, to nodes: NodeSet) {}
-        func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {}
+        func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic, at node: Int) {}
         func flush() {}
     }
 

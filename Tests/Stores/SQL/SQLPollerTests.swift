@@ -21,7 +21,7 @@ struct SQLPollerTests {
         func wait(for name: String, ahead: Int = 0, at time: Int64 = 0) -> SQLPlace {
             let entry = WaitQueue.Entry(order: WaitQueue.Order(arrival: .seconds(1)), milliseconds: 2_500)
             let place = SQLPlace([UInt8](name.utf8), entry: entry)
-            poller.subscribe(true, to: place.key)
+            poller.subscribe(true, to: place.key, topic: .turns)
             poller.flush()
             poller.record(.refused(ahead: ahead), for: place, at: time * 1_000_000)
             #expect(takePushes() == [.subscribed])
@@ -56,7 +56,7 @@ struct SQLPollerTests {
         switch way {
         case 0: scene.poller.record(.granted, for: place, at: 1)
         case 1: scene.poller.record(.missing, for: SQLPlace(place.key, entry: .init(order: place.entry.order)), at: 1)
-        default: scene.poller.subscribe(false, to: place.key)
+        default: scene.poller.subscribe(false, to: place.key, topic: .turns)
         }
         #expect(scene.poller.questions(at: 9_000_000_000).isEmpty && scene.poller.deadline == nil)
     }

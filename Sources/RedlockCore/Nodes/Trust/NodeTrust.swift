@@ -190,7 +190,7 @@ struct NodeTrust: Sendable {
 
     /// The warnings that are reported only once for each node.
     enum Warning {
-        case serverInfo, clock, eviction, durability, notifications
+        case serverInfo, clock, eviction, durability, notifications, leader
     }
 
     mutating func warn(_ warning: Warning, report: Report, into batch: inout Batch) {

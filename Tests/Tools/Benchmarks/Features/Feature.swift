@@ -21,7 +21,7 @@ struct Feature: Sendable {
 }
 
 extension Feature {
-    static let all = locks + waiting + subcommands + stores + testing + simulator + [overloadedSimulation]
+    static let all = locks + waiting + following + subcommands + stores + testing + simulator + [overloadedSimulation]
 
     private static func load(_ workload: Workload) -> String { "$LOAD \(workload.rawValue) $N" }
     private static func repeated(_ script: String) -> String { "for i in $(seq $N); do \(script); done" }
@@ -46,6 +46,7 @@ extension Feature {
             library($0, size: 5_000, beside: .exclusive)
         }
         + [.once, .leaders].map { library($0, size: 1_000, beside: .exclusive) }
+        + [library(.announcingLeaders, size: 1_000, beside: .leaders)]
         + [.heldReaders, .heldSeveralNames, .schedules].map { library($0, size: 1_000, beside: .held) }
 
     private static let waiting =
@@ -64,6 +65,17 @@ extension Feature {
             return Feature(
                 name: "leader and standby", store: store, size: 50, script: "\(leader) & \(leader); wait $!",
                 floor: ("leader alone", leader))
+        }
+
+    /// A client has five descriptors. The other servers accept only about a hundred connections by default.
+    private static let following =
+        [library(.followingTasks, size: 100, beside: .waitingTasks)]
+        + BenchStore.allCases.map { store in
+            let raiseLimit = "ulimit -n hard; "
+            return Feature(
+                name: Workload.followers.rawValue, store: store, size: store == .redis ? 100 : 3,
+                script: raiseLimit + load(.followers), floor: (Workload.standbys.rawValue, raiseLimit + load(.standbys))
+            )
         }
 
     private static let foreignKeys = """

@@ -7,6 +7,7 @@ import RedlockTesting
 enum Workload: String, CaseIterable, Sendable {
     // So many locks, jobs or terms, of 64 callers.
     case exclusive, fenced, readers, permits, once, leaders
+    case announcingLeaders = "announcing-leaders"
     case acquireAndRelease = "acquire-and-release"
     case severalNames = "several-names"
     case minimumHold = "minimum-hold"
@@ -19,6 +20,10 @@ enum Workload: String, CaseIterable, Sendable {
     case heldSeveralNames = "held-several-names"
     // So many names, for up to 5 s. The process leads or stands by for each, or follows its schedule.
     case candidates, schedules
+    // So many clients, for up to 5 s. They follow, or stand by for, a leader whose term changes every second.
+    case followers, standbys
+    /// So many followers in one client, of the same leader.
+    case followingTasks = "following-tasks"
     // So many requests for one name.
     case oneAfterAnother = "one-after-another"
     case waitingTasks = "waiting-tasks"
@@ -44,6 +49,7 @@ enum Workload: String, CaseIterable, Sendable {
     private static let callers = 64
     private static let wait = Duration.seconds(60)
     private static let seed = 1
+    private static let url = "http://10.0.0.7:8080"
 
     func run(size: Int) async throws {
         srand48(Self.seed)
@@ -62,6 +68,7 @@ enum Workload: String, CaseIterable, Sendable {
             switch self {
             case .clockAlone, .clockUnderLock, .clockUnderSchedule:
                 try await advance(clock, by: .seconds(60 * size), beside: redlock)
+            case .followers, .standbys, .followingTasks: try await watch(leaderOn: redlock, size: size)
             case .oneAfterAnother: try await use(names, of: redlock, callers: 1)
             case .candidates, .schedules:
                 let time = min(.milliseconds(100 * size), Duration.seconds(5))
@@ -99,8 +106,11 @@ enum Workload: String, CaseIterable, Sendable {
         case .minimumHold:
             try await redlock.withLock(name, .exclusive(holdingAtLeast: .seconds(600)), waitingUpTo: wait) { _ in }
         case .once: _ = try await redlock.once(name, run: "first", waitingUpTo: wait) { _ in }
-        case .leaders:
-            do { try await redlock.lead(name) { _ in throw CancellationError() } } catch is CancellationError {}
+        case .leaders, .announcingLeaders:
+            let value = self == .leaders ? nil : Self.url
+            do {
+                try await redlock.lead(name, announcing: value) { _ in throw CancellationError() }
+            } catch is CancellationError {}
         case .candidates: try await redlock.lead(name) { _ in try await Task.sleep(for: wait) }
         case .schedules: try await redlock.runOnSchedule(name, .every(.seconds(3_600))) { _ in }
         case .held: try await redlock.withLock(name, ttl: ttl, waitingUpTo: wait) { try await work($0) }
@@ -110,6 +120,29 @@ enum Workload: String, CaseIterable, Sendable {
         case .oneAfterAnother, .waitingTasks: try await redlock.withLock("shop", waitingUpTo: wait) { _ in }
         case .waitingForSeveralNames: try await redlock.withLock(["shop", name], waitingUpTo: wait) { _ in }
         default: try await redlock.withLock(name, waitingUpTo: wait) { _ in }
+        }
+    }
+
+    private func watch(leaderOn leader: Redlock, size: Int) async throws {
+        let clients = try (0..<size).map { _ in self == .followingTasks ? leader : try Redlock.fromEnvironment() }
+        let lead: @Sendable (Redlock) async throws -> Void = { client in
+            try await client.lead("scheduler", announcing: Self.url, pause: .zero) { _ in
+                try await Task.sleep(for: .seconds(1))
+            }
+        }
+        try await leader.withWaitsEnding(when: { try await Task.sleep(for: .milliseconds(min(50 * size, 5_000))) }) {
+            try await withThrowingDiscardingTaskGroup { group in
+                group.addTask { try await lead(leader) }
+                for client in clients {
+                    group.addTask {
+                        guard self != .standbys else { return try await lead(client) }
+                        for await _ in try client.leaders(of: "scheduler") {}
+                    }
+                }
+            }
+        }
+        await withDiscardingTaskGroup { group in
+            for client in clients { group.addTask { await client.shutdown() } }
         }
     }
 

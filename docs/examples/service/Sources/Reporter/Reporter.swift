@@ -4,11 +4,6 @@ import Metrics
 import Redlock
 import ServiceLifecycle
 
-extension Redlock: @retroactive Service {
-    /// Shuts the client down at a graceful shutdown.
-    public func run() async throws { await run(until: gracefulShutdown) }
-}
-
 /// Writes a report at each interval, on one of the machines. A report that has begun is finished at a shutdown.
 struct ReportService: Service {
     let redlock: Redlock
@@ -26,21 +21,6 @@ struct ReportService: Service {
     }
 }
 
-/// Leads on one of the machines, and steps down at a shutdown.
-struct SchedulerService: Service {
-    let redlock: Redlock
-    let logger: Logger
-
-    func run() async throws {
-        try await redlock.withWaitsEnding(when: gracefulShutdown) {
-            try await redlock.lead("scheduler") { term in
-                logger.info("leading with token \(term.fencingToken)")
-                while true { try await Task.sleep(for: .seconds(1)) }
-            }
-        }
-    }
-}
-
 @main
 struct Reporter {
     static func main() async throws {
@@ -49,14 +29,17 @@ struct Reporter {
         )
         MetricsSystem.bootstrap(metrics)
         let interval = environment["REPORT_INTERVAL_S"].flatMap { Int($0) } ?? 60
+        let port = environment["PORT"].flatMap { UInt16($0) } ?? 8_080
+        let ownURL = environment["OWN_URL"] ?? "http://\(ProcessInfo.processInfo.hostName):\(port)"
         let redlock = try Redlock.fromEnvironment()
+        let scheduler = Scheduler(redlock: redlock, ownURL: ownURL, logger: logger)
         // Services shut down in reverse order.
         let services: [any Service] = [
-            ProbeService(port: environment["PORT"].flatMap { UInt16($0) } ?? 8_080, redlock: redlock, metrics: metrics),
             Telemetry(events: redlock.events(), logger: logger),
             redlock,
-            SchedulerService(redlock: redlock, logger: logger),
+            WebService(port: port, redlock: redlock, scheduler: scheduler, metrics: metrics),
             ReportService(redlock: redlock, interval: .seconds(interval), logger: logger),
+            scheduler,
         ]
         try await ServiceGroup(services: services, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger).run()
     }

@@ -9,7 +9,7 @@ extension Redlock {
         /// The fencing token of the lease. Send it with each write, so that receivers can reject a former leader that
         /// was paused.
         public var fencingToken: Int64 { lease.fencingToken }
-        /// The number of the term within this call of ``Redlock/lead(_:ttl:pause:isolation:_:)``, from 1.
+        /// The number of the term within this call of ``Redlock/lead(_:announcing:ttl:pause:isolation:_:)``, from 1.
         public let number: Int
 
         /// Creates a term, for a test that calls a leader's body directly. Acquire the lease on `InMemoryNodes`.
@@ -63,6 +63,9 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: The name of the leader lock.
+    ///   - value: A text of up to 1,024 bytes, such as this process's URL, that ``leader(of:)`` and
+    ///     ``leaders(of:)`` report during each term. It is written before `body` starts, which takes one round trip.
+    ///     Every client that can read the lock can read the text.
     ///   - ttl: How long there is no leader after the leader's machine dies: 10 ms (on etcd 5 s) to 24 hours. Default:
     ///     ``Configuration/ttl``, 30 s.
     ///   - pause: How long this process waits after each of its terms, so that another process can lead. Zero to 366
@@ -72,7 +75,7 @@ extension Redlock {
     /// - Throws: The error that `body` threw, unless the term was lost; `CancellationError` if the task was cancelled;
     ///   or ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or `invalidArgument`.
     public func lead(
-        _ resource: some ResourceConvertible, ttl: Duration? = nil,
+        _ resource: some ResourceConvertible, announcing value: String? = nil, ttl: Duration? = nil,
         pause: Duration = .seconds(1),
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Term) async throws -> Void
@@ -82,13 +85,13 @@ extension Redlock {
             throw RedlockError(
                 .invalidArgument, "the pause is \(pause); it must be from zero to 366 days", resource: resource)
         }
+        let kind = LockKind<FencedLease>.leader(announcing: value)
         let driver = driver(for: configuration.keyPrefixBytes + resource.bytes)
         driver.candidates.withLock { $0 += 1 }
         defer { driver.candidates.withLock { $0 -= 1 } }
         var number = 1
         while true {
-            let lease = try await acquire(
-                resource, LockKind<FencedLease>.job, ttl: ttl, until: .distantFuture, renewal: .scoped)
+            let lease = try await acquire(resource, kind, ttl: ttl, until: .distantFuture, renewal: .scoped)
             let stepDown = WaitScope.current?.add {
                 lease.state.stepDown(RedlockError(.lost, RedlockError.steppingDown, resource: resource))
             }
@@ -96,7 +99,7 @@ extension Redlock {
             do {
                 let term = Term(lease: lease, number: number)
                 guard
-                    try await run({ _ in try await term.run(body) }, under: lease, kind: .job, isolation: isolation)
+                    try await run({ _ in try await term.run(body) }, under: lease, kind: kind, isolation: isolation)
                         != nil
                 else {
                     // The lease became invalid before the body could start, so acquire the lock again.
