@@ -6,17 +6,17 @@ tests:
   - name: too few nodes vote
     interval: 1m
     input_series:
-      - {series: redlock_doctor_exit_code, values: "0 69 69 0"}
-      - {series: redlock_doctor_spare_nodes, values: "2 0 0 2"}
+      - {series: redlock_doctor_exit_code, values: "0 69x3 0"}
+      - {series: redlock_doctor_spare_nodes, values: "2 0x3 2"}
     alert_rule_test:
-      - {eval_time: 0m, alertname: RedlockNoQuorum}
-      - eval_time: 1m
+      - {eval_time: 3m, alertname: RedlockNoQuorum}
+      - eval_time: 4m
         alertname: RedlockNoQuorum
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations: {summary: "Too few lock nodes vote: nobody gets a lock"}
-      - {eval_time: 1m, alertname: RedlockNoSpareNode}
-      - {eval_time: 3m, alertname: RedlockNoQuorum}
+      - {eval_time: 4m, alertname: RedlockNoSpareNode}
+      - {eval_time: 5m, alertname: RedlockNoQuorum}
 
   - name: one of five nodes is away
     interval: 1m
@@ -26,8 +26,8 @@ tests:
       - {series: 'redlock_doctor_node_votes{node="a:6379"}', values: "1 0x20"}
       - {series: 'redlock_doctor_node_votes{node="b:6379"}', values: "1x21"}
     alert_rule_test:
-      - {eval_time: 2m, alertname: RedlockNodeHasNoVote}
-      - eval_time: 3m
+      - {eval_time: 3m, alertname: RedlockNodeHasNoVote}
+      - eval_time: 4m
         alertname: RedlockNodeHasNoVote
         exp_alerts:
           - exp_labels: {severity: ticket, node: "a:6379"}
@@ -47,7 +47,7 @@ tests:
       - {series: 'redlock_doctor_node_votes{node="a"}', values: "1x6"}
       - {series: 'redlock_doctor_node_votes{node="b"}', values: "1x6"}
     alert_rule_test:
-      - eval_time: 1m
+      - eval_time: 4m
         alertname: RedlockNoSpareNode
         exp_alerts:
           - exp_labels: {severity: page}
@@ -60,7 +60,7 @@ tests:
       - {series: redlock_doctor_spare_nodes, values: "0x5"}
       - {series: 'redlock_doctor_node_votes{node="a"}', values: "1x5"}
     alert_rule_test:
-      - {eval_time: 1m, alertname: RedlockNoSpareNode, exp_alerts: []}
+      - {eval_time: 4m, alertname: RedlockNoSpareNode, exp_alerts: []}
 
   - name: the doctor cannot run
     interval: 1m
