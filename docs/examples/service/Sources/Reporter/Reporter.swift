@@ -23,10 +23,16 @@ struct ReportService: Service {
 
 @main
 struct Reporter {
-    static func main() async throws {
-        let (environment, logger, metrics) = (
-            ProcessInfo.processInfo.environment, Logger(label: "reporter"), PrometheusText()
-        )
+    static func main() async {
+        let logger = Logger(label: "reporter")
+        do { try await run(logger: logger) } catch {
+            logger.critical("\(error)")
+            exit(1)
+        }
+    }
+
+    private static func run(logger: Logger) async throws {
+        let (environment, metrics) = (ProcessInfo.processInfo.environment, PrometheusText())
         MetricsSystem.bootstrap(metrics)
         let interval = environment["REPORT_INTERVAL_S"].flatMap { Int($0) } ?? 60
         let port = environment["PORT"].flatMap { UInt16($0) } ?? 8_080
