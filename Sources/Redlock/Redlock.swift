@@ -347,8 +347,7 @@ extension Redlock {
             try WaitScope.check()
             throw CancellationError()
         }
-        // The first renewal writes the announcement. If it fails, the lease is still valid, and the next one does.
-        if details.announcedText != nil { _ = try? await lease.extend() }
+        if details.announcedText != nil { await announce(lease) }
         do { try WaitScope.check() } catch {
             await lease.release()
             throw error

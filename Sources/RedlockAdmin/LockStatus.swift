@@ -111,6 +111,7 @@ public struct LockStatus: Hashable, Sendable {
     /// The value that the holder announces as the leader; nil if there is none. It may have any characters, which
     /// ``description`` escapes.
     public let announcedValue: String?
+    private let announcedToken: Int64?
     /// The holders: up to 256 for shared locks and semaphores. Empty if the lock is not held.
     public let holders: [Owner]
     /// The total number of holders, including any that ``holders`` omits.
@@ -136,9 +137,10 @@ public struct LockStatus: Hashable, Sendable {
     /// The state on each node, in the order of the node list.
     public let nodes: [Node]
 
-    /// The highest fencing token that a node accepted; nil if there is none, or its counter has expired. Redis shows
-    /// a counter for an hour after the grant. SQL and etcd keep it at least while the lock is held.
-    public var fencingToken: Int64? { nodes.compactMap(\.fencingToken).max() }
+    /// The token of a leader that announces a value, or else the highest fencing token that a node accepted; nil if
+    /// there is none, or its counter has expired. Redis shows a counter for an hour after the grant. SQL and etcd keep
+    /// it at least while the lock is held.
+    public var fencingToken: Int64? { announcedToken ?? nodes.compactMap(\.fencingToken).max() }
     /// The number of nodes from which the key was read successfully.
     package var answers: Int { nodes.count { $0.failure == nil } }
 }
@@ -162,6 +164,7 @@ extension LockStatus {
         owner = report.value.map { Owner($0) }
         holders = report.holders.map { Owner($0) }
         announcedValue = report.announcement?.text
+        announcedToken = report.announcement?.fencingToken
         holderCount = report.holderCount
         waiters = report.waiters.map { Waiter($0) }
         if case .sharedHolders(let want, _) = report.key {

@@ -15,8 +15,8 @@ public struct ScheduleStatus: Hashable, Sendable {
     public var isDone: Bool { check == .done }
     /// Whether the job needs attention. Alert on this property, and not on ``isDone``.
     ///
-    /// A run that is not done is overdue, unless the run before it is done, and it is running or has waited for its
-    /// next attempt for at most ten minutes.
+    /// A run that is not done is overdue if the run before it was missed, if it has waited for an attempt for ten
+    /// minutes, or if an attempt has taken two hours and twice as long as the last success.
     public var isOverdue: Bool { check == .overdue }
 
     init(_ record: JobRecord, due: DueTimes, previous: Int64, at now: Int64) {

@@ -44,7 +44,15 @@ package struct Option: Sendable {
     var hasPassword: @Sendable (String) -> Bool = { _ in false }
 
     /// Whether the option's value is a URL. All other options reject a node URL as their value.
-    var takesURL: Bool { value?.placeholder == "URL" }
+    var takesURL: Bool { value?.placeholder == "URL" || mayBeURL }
+    private var mayBeURL = false
+
+    /// This option, for a text that may be the URL of a server.
+    package var allowingURL: Option {
+        var option = self
+        option.mayBeURL = true
+        return option
+    }
 
     package init(_ name: String, short: Character? = nil, value: Value, help: String) {
         self.init(name, short: short, value: value, help: help, replacement: nil)

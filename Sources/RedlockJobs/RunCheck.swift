@@ -1,8 +1,8 @@
 /// Compares the record of a job with its schedule.
 ///
-/// An alert must not fire while a run is under way, but a job that always hangs or never starts must not pass either.
-/// The rule: *a run that is not done is on time only if the run before it is done, and it is running, or has been
-/// waiting for its next attempt for at most ten minutes.*
+/// An alert must not fire while a run is under way, but a job that hangs or never starts must not pass either. The
+/// rule: *a run that is not done is overdue if the run before it was missed, if it has waited for an attempt for ten
+/// minutes, or if an attempt has taken two hours and twice as long as the last success.*
 package enum RunCheck: Hashable, Sendable {
     case done
     case underWay
@@ -11,24 +11,35 @@ package enum RunCheck: Hashable, Sendable {
     /// The longest normal delay before an attempt, in milliseconds. It leaves time for a scheduler to pull a container
     /// image, and exceeds ``RunRequest/longestDelay``.
     package static let usualDelay: Int64 = 600_000
+    /// The milliseconds for which any attempt may run.
+    private static let usualDuration: Int64 = 7_200_000
 
     /// - Parameters:
     ///   - due: The due times of the latest run and of the next.
     ///   - previous: The due time of the run before the latest.
     package init(_ record: JobRecord, due: DueTimes, previous: Int64, at now: Int64) {
-        // The next run may have started early. A later one comes from a wrong clock, and must not hide a failure.
-        guard let success = record.lastSuccess?.run.times?.last, (previous...due.next).contains(success) else {
-            self = .overdue
-            return
-        }
-        if success >= due.last {
+        // A named run, such as one by hand, counts for the run that was due at its start. The next run may have started
+        // early, but a later one comes from a wrong clock, and must not hide a failure.
+        let success = record.lastSuccess.map { $0.run.times?.last ?? $0.startedAt } ?? .min
+        let attempt = record.latest.flatMap { $0.run.times?.last == due.last ? $0 : nil }
+        let isFirstAttemptEver = attempt != nil && record.lastSuccess == nil && record.lastFailure == nil
+        if (due.last...due.next).contains(success) {
             self = .done
-        } else if let attempt = record.latest, attempt.run.times?.last == due.last {
-            let isSpent = attempt.isLastAllowed && attempt.outcome != .interrupted
-            let awaitsRetry = !isSpent && now - (attempt.endedAt ?? attempt.startedAt) <= Self.usualDelay
-            self = attempt.outcome == nil || awaitsRetry ? .underWay : .overdue
+        } else if (previous...due.last).contains(success) || isFirstAttemptEver {
+            let limit = attempt.map { Self.limit(of: $0, after: record.lastSuccess) } ?? due.last + Self.usualDelay
+            self = now <= limit ? .underWay : .overdue
         } else {
-            self = now - due.last <= Self.usualDelay ? .underWay : .overdue
+            self = .overdue
         }
+    }
+
+    /// Returns the time by which this attempt must have ended, or the next one begun.
+    private static func limit(of attempt: RunAttempt, after success: RunAttempt?) -> Int64 {
+        guard let outcome = attempt.outcome else {
+            let lastDuration = success.map { ($0.endedAt ?? $0.startedAt) - $0.startedAt } ?? 0
+            return attempt.startedAt + max(usualDuration, 2 * lastDuration)
+        }
+        guard outcome == .interrupted || !attempt.isLastAllowed else { return .min }
+        return (attempt.endedAt ?? attempt.startedAt) + usualDelay
     }
 }

@@ -40,11 +40,10 @@ extension StoredKeys {
             return (answer, answer == .granted ? .counterRaised(owner: held(resources[0])) : .nothing)
         case .extend(let milliseconds):
             guard !isForeign else { return (.refused(), .nothing) }
-            guard !isGone else { return (.missing, .nothing) }
             defer { announce(command.announcement, resource: resources[0]) }
-            return prolong(entry(milliseconds), resources: resources)
+            return isGone ? (.missing, .nothing) : prolong(entry(milliseconds), resources: resources)
         case .repair(let milliseconds):
-            guard !isForeign else { return (.refused(), .nothing) }
+            if isForeign { return (.refused(), .nothing) }
             defer { announce(command.announcement, resource: resources[0]) }
             return prolong(entry(milliseconds), resources: resources)
         case .release(.nothing): return release(command, resources: resources, at: wall)
@@ -56,10 +55,9 @@ extension StoredKeys {
         }
     }
 
-    /// Adds the announcement to the caller's key. A server that is out of memory still renews the key without it.
+    /// Adds the announcement to the caller's key.
     private mutating func announce(_ announcement: Announcement?, resource: Int) {
-        guard let announcement, let entry = held(resource), entry.announcement != announcement, memoryError == nil
-        else { return }
+        guard let announcement, let entry = held(resource), entry.announcement != announcement else { return }
         recordChange(resource)
         keys[resource]?.announcement = announcement
         published.append((resource, .leaderChanged))

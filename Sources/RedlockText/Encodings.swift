@@ -18,7 +18,11 @@ package func utcText(secondsSince1970 seconds: Int64) -> String {
 
 /// Parses a time as in RFC 3339, whose seconds may be left out. Returns nil for any other text.
 package func secondsSince1970(iso8601 text: String) -> Int64? {
-    let (minutes, rest) = (text.prefix(16), text.dropFirst(16))
-    let date = try? Date(minutes + (rest.hasPrefix(":") ? "" : ":00") + rest, strategy: .iso8601)
-    return date.map { Int64($0.timeIntervalSince1970) }
+    let full = text.dropFirst(16).hasPrefix(":") ? text : text.prefix(16) + ":00" + text.dropFirst(16)
+    let (local, zone) = (full.prefix(19) + "Z", full.dropFirst(19))
+    // The parser ignores text at the end, and takes 30 February for a day in March.
+    guard zone == "Z" || zone.count == 6 && zone.last?.isNumber == true,
+        (try? Date(String(local), strategy: .iso8601))?.ISO8601Format() == String(local)
+    else { return nil }
+    return (try? Date(full, strategy: .iso8601)).map { Int64($0.timeIntervalSince1970) }
 }

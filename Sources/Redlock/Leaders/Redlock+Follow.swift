@@ -34,9 +34,11 @@ extension Redlock {
     /// for await leadership in try redlock.leaders(of: "scheduler") { print("the leader is now: \(leadership)") }
     /// ```
     ///
-    /// A follower is notified when a leader that announces a value begins or steps down. It notices a crash when the
-    /// lease expires, and other changes within 1.5 s. It never goes back to an older term. A slow reader skips to the
-    /// latest state. All followers of one lock in a client share their reads.
+    /// A follower is notified when a leader that announces a value begins or steps down; on MySQL and behind a pooler,
+    /// it polls each second. It notices a crash when the lease expires, and other changes within 1.5 s. It never goes
+    /// back to an older term. A slow reader skips to the latest state.
+    ///
+    /// All followers of one lock in a client share their reads.
     ///
     /// - Throws: ``RedlockError`` with the code `invalidArgument` if the name is empty, too long or reserved, or if
     ///   several names are given.

@@ -116,6 +116,15 @@ extension Redlock {
     }
 }
 
+extension Redlock {
+    /// Renews a new lease, which writes its announcement. Returns once that has succeeded, or the lease is of no use.
+    func announce(_ lease: Lease) async {
+        while (try? await lease.extend()) == nil, lease.isValid, lease.loss == nil, !WaitScope.isInterrupted {
+            await Sleep(until: deadline(after: configuration.retryDelay)).wait(on: lease.driver)
+        }
+    }
+}
+
 extension RedlockError {
     /// The message of the `lost` error that makes a leader step down. The lease is not really lost: it is renewed until
     /// it is released.

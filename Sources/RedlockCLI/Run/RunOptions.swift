@@ -1,6 +1,7 @@
 import Redlock
 import RedlockCommandSupport
 import RedlockCore
+import RedlockIO
 import RedlockPlatform
 import RedlockText
 
@@ -66,7 +67,8 @@ struct RunOptions: Sendable {
             Option("forever", help: "wait indefinitely; restart COMMAND after a lost lock"),
             Option(
                 "announce", value: .text("TEXT"),
-                help: "with --forever: show TEXT, such as a URL, to followers and in `status` (up to 1024 bytes)"),
+                help: "with --forever: show TEXT, such as a URL, to followers and in `status` (up to 1024 bytes)"
+            ).allowingURL,
             Option(
                 "grace", value: .text("TIME"),
                 help:
@@ -173,6 +175,9 @@ struct RunOptions: Sendable {
             where other != mode && arguments.has(other) {
                 throw UsageError("--\(other) cannot be combined with --\(mode): they require different kinds of lock")
             }
+        }
+        if let text = arguments.bytes("announce"), text.nodeScheme != nil, text.contains(where: "@=".utf8.contains) {
+            throw UsageError("--announce is shown to all clients; remove the user, password and options from the URL")
         }
         if arguments.has("announce"), !arguments.has("forever") { throw UsageError("--announce needs --forever") }
         let excludedByForever = ["wait", "nonblock", "release-at-exit", "at-least"] + OnceOptions.names

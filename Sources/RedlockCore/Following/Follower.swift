@@ -20,7 +20,7 @@ struct Follower: Sendable {
     private var search: Search?
     private var reads: UInt32
     /// Whether the key may have changed since the latest read was sent.
-    private var needsRead = false
+    private var isStale = false
     /// The calls that have arrived since the latest read was sent.
     private var newCallers: [AdminRequestID] = []
 
@@ -59,17 +59,17 @@ struct Follower: Sendable {
 
     mutating func read(for caller: AdminRequestID, effects: inout Effects) {
         newCallers.append(caller)
-        readSoon(effects: &effects)
+        advance(effects: &effects)
     }
 
     /// Reads the key now, or after the read that is in flight.
     mutating func readSoon(effects: inout Effects) {
-        needsRead = true
+        isStale = true
         advance(effects: &effects)
     }
 
     mutating func handleTimer(effects: inout Effects) {
-        if search == nil { needsRead = true }
+        if search == nil { isStale = true }
         advance(effects: &effects)
     }
 
@@ -96,17 +96,17 @@ extension Follower {
                 finish(search, as: .unknown, effects: &effects)
             } else if let result = search.read.result(effects.policy) {
                 finish(search, as: result, effects: &effects)
-            } else if needsRead, search.read.awaitsOnlyLateNodes {
+            } else if isStale, search.read.awaitsOnlyLateNodes {
                 return sendRead(effects: &effects)
             } else if search.read.pending.isEmpty {
                 finish(search, as: .unknown, effects: &effects)
             }
         }
-        if search == nil, needsRead { sendRead(effects: &effects) }
+        if search == nil, isStale || !newCallers.isEmpty { sendRead(effects: &effects) }
     }
 
     private mutating func sendRead(effects: inout Effects) {
-        needsRead = false
+        isStale = false
         reads &+= 1
         var read = LeaderRead(number: reads, of: effects.nodes.all)
         let command = Command(asking: .holder, key: key.bytes)
@@ -128,8 +128,7 @@ extension Follower {
     private mutating func finish(_ search: Search, as result: Leadership, effects: inout Effects) {
         self.search = nil
         let now = effects.now
-        let isOlder = result.leader.map { !terms.admit($0, expiry: search.read.lastExpiry, at: now) } ?? false
-        let leadership = isOlder ? .unknown : result
+        let leadership = terms.admit(result.leader, expiry: search.read.lastExpiry, at: now) ? result : .unknown
         let isNews = leadership != shown?.leadership
         if isNews { shown = (leadership, now) }
         if isNews || !search.callers.isEmpty {

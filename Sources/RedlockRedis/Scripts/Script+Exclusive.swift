@@ -156,13 +156,13 @@ extension Script {
             \(notifyFollowers(of: "KEYS[1]"))
             return 2
         end
-        local isNews = string.match(redis.call('GET', KEYS[1]), '\\t.*') ~= string.match(ARGV[1], '\\t.*')
-        -- A server that is out of memory refuses the SET, but must still renew the lock.
-        local left = math.max(redis.call('PTTL', KEYS[1]), 1)
-        if isNews and redis.pcall('SET', KEYS[1], ARGV[1], 'PX', left).ok then
+        -- PEXPIRE comes first, because a server that is out of memory refuses a SET only as the first write of a script.
+        local left = math.max(redis.call('PTTL', KEYS[1]), tonumber(ARGV[2]))
+        redis.call('PEXPIRE', KEYS[1], left)
+        if string.match(redis.call('GET', KEYS[1]), '\\t.*') ~= string.match(ARGV[1], '\\t.*') then
+            redis.call('SET', KEYS[1], ARGV[1], 'PX', left)
             \(notifyFollowers(of: "KEYS[1]"))
         end
-        prolong(KEYS[1], ARGV[2])
         return 1
         """)
 

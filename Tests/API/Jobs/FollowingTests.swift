@@ -95,6 +95,23 @@ struct FollowingTests {
         nodes.reconnect(leader)
         await clock.advance(by: .seconds(2))
         #expect(try await follower.leader(of: "scheduler") == term)
+        #expect(try await follower.status(of: "scheduler").fencingToken == term.leader?.fencingToken)
+        await stop(task)
+    }
+
+    @Test("The body begins only after a quorum has the value")
+    func announcedFirst() async throws {
+        let nodes = InMemoryNodes(1, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        redlock.observe { if $0.kind == .acquired { nodes[0].refuse(with: "LOADING") } }
+        let events = redlock.events()
+        async let leading = lead(redlock, announcing: "a")
+        _ = await events.first { $0.kind == .renewalFailed }
+        nodes[0].accept()
+        let ticker = Task { while !Task.isCancelled { await clock.advance(by: .milliseconds(10)) } }
+        let task = await leading.task
+        ticker.cancel()
+        #expect(try await redlock.leader(of: "scheduler").leader?.value == "a")
         await stop(task)
     }
 

@@ -42,6 +42,7 @@ struct ScheduleStatusTests {
     }
 
     @Test(
-        "A text that is no time with an offset is refused", arguments: ["", "2027-03-28", "2027-03-28T01:00", "soon"])
+        "A text that is no time with an offset is refused",
+        arguments: ["", "2027-03-28", "2027-03-28T01:00", "2027-02-30T00:30Z", "2027-03-28T00:30Zjunk"])
     func invalid(text: String) { #expect(Redlock.Timestamp(text) == nil) }
 }

@@ -60,6 +60,9 @@ struct ForeverTests {
         try await cluster.expect("\(run) $R status $LOOK r", saying: #"it announces 'http://ü\u{1b}[2J"\n'"#)
         try await cluster.expect("\(run) $R status $LOOK r other", exits: 1, saying: "announced", #"http://ü\u{1b}"#)
         try await cluster.expect("\(run) $R status $LOOK --json r", saying: #""announced":"http://ü\u001b[2J\"\n""#)
+        try await cluster.expect("$RUN --forever --announce postgres://db/app r -- true")
+        try await cluster.expect(
+            "$RUN --forever --announce redis://:secret@db r -- true", exits: 64, saying: "password")
         try await cluster.expect("$RUN --announce a r -- true", exits: 64, saying: "--announce needs --forever")
         try await cluster.expect("$RUN --forever --announce a --shared r -- true", exits: 64, saying: "--shared")
         try await cluster.expect("$RUN --forever --announce a r s -- true", exits: 64, saying: "several resources")

@@ -102,6 +102,31 @@ struct FollowerTests {
         }
     }
 
+    @Test("An outage begins that wait again, because the restart of a node may have renewed the older key")
+    func olderTermAfterOutage() {
+        play(nodes: 1) { script in
+            script.follow()
+            serve(script, [Self.key(2, token: 6)])
+            for answer in [Self.key(1, token: 5, for: .seconds(5)), .failed(.other, "LOADING"), Self.key(1, token: 5)] {
+                serve(script, [answer], milliseconds: 8_000)
+            }
+            #expect(shown(script) == ["6", "unknown"])
+        }
+    }
+
+    @Test("Further calls do not replace the read that a slow node is about to answer")
+    func slowNode() {
+        play(nodes: 1) { script in
+            for caller: UInt64 in 1...7 {
+                script.readLeader(as: caller)
+                script.advance(by: .milliseconds(100))
+            }
+            script.reply(0, Self.key(1, token: 5))
+            #expect(shown(script) == ["5"])
+            serve(script, [Self.key(1, token: 5)])
+        }
+    }
+
     @Test("Of terms without a token, the last 16 are not shown again")
     func termsWithoutTokens() {
         var order = TermOrder()

@@ -1,3 +1,4 @@
+import FlyingSocks
 import Foundation
 import Logging
 import Metrics
@@ -43,7 +44,9 @@ struct Reporter {
         let services: [any Service] = [
             Telemetry(events: redlock.events(), logger: logger),
             redlock,
-            WebService(port: port, redlock: redlock, scheduler: scheduler, metrics: metrics),
+            WebService(
+                address: try .inet(ip4: environment["ADDRESS"] ?? "0.0.0.0", port: port), redlock: redlock,
+                scheduler: scheduler, metrics: metrics),
             ReportService(redlock: redlock, interval: .seconds(interval), logger: logger),
             scheduler,
         ]

@@ -9,7 +9,7 @@ actor Scheduler: Service {
     private let logger: Logger
     /// The term of this instance, while it leads.
     private var term: Redlock.Term?
-    private(set) var leadership = Redlock.Leadership.unknown
+    private(set) var leaderURL: String?
 
     init(redlock: Redlock, ownURL: String, logger: Logger) {
         self.redlock = redlock
@@ -32,7 +32,8 @@ actor Scheduler: Service {
 
     private func follow() async throws {
         for await change in try redlock.leaders(of: "scheduler") {
-            leadership = change
+            // During an outage of the nodes, the last leader may still work. If not, it refuses the request.
+            if change != .unknown { leaderURL = change.leader?.value }
             logger.info("leader: \(change)")
         }
     }
@@ -42,7 +43,7 @@ actor Scheduler: Service {
         // A sender's knowledge may be out of date, and so may `term` after a pause. The lease decides.
         guard let term, term.lease.isValid else { return nil }
         // A real plan is written with the token, so that its store can refuse a leader that is paused just here.
-        logger.info("planned \(name) with token \(term.fencingToken)")
+        logger.info("planned \(name.debugDescription) with token \(term.fencingToken)")
         return term.fencingToken
     }
 }
