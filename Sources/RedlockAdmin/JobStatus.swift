@@ -69,9 +69,10 @@ extension Redlock {
         return lock.state == .unclear || lock.holders.contains { $0.id.hasPrefix(lease) }
     }
 
-    func jobRecord(of resource: Resource) async throws(RedlockError) -> JobRecord {
+    /// - Parameter run: The name of a run, for the copy of the record that its latest attempt has left.
+    func jobRecord(of resource: Resource, run: String? = nil) async throws(RedlockError) -> JobRecord {
         let lock = try configuration.key(of: resource)
-        let reading = await readRecord(under: RecordKey.job(lock), of: lock)
+        let reading = await readRecord(under: run.map { RecordKey.run($0, of: lock) } ?? RecordKey.job(lock), of: lock)
         guard majority.isMet(by: reading.votes.granting) else {
             throw RedlockError(
                 .unavailable, "too few nodes could read the job's record", resource: resource,

@@ -263,7 +263,7 @@ extension LockStatus: CustomStringConvertible {
         case .held:
             "'\(resource)' is held by \(who), \(time ?? "with no expiry"), on \(someNodes)"
                 + (hasWaitingWriter ? "; a writer is waiting, so new readers are refused" : "")
-                + (announcedValue.map { "; it announces '\($0.printable)'" } ?? "")
+                + (announcedValue.map { "; it announces '\($0.printable)' with the token \(announcedToken ?? 0)" } ?? "")
         case .reserved:
             "nobody holds '\(resource)'; it is reserved for \(waiters.first?.description ?? "a waiting client")"
         case .free: "'\(resource)' is free"

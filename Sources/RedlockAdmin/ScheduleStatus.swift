@@ -9,22 +9,13 @@ public struct ScheduleStatus: Hashable, Sendable {
     public let nextDueTime: Redlock.Timestamp
     /// The job's attempts; nil if the nodes have no record of the job.
     public let job: JobStatus?
-    private let check: RunCheck
+    fileprivate let check: RunCheck
 
     /// Whether the latest due run has succeeded.
     public var isDone: Bool { check == .done }
-    /// Whether the job needs attention. Alert on this property, and not on ``isDone``.
-    ///
-    /// A run that is not done is overdue if the run before it was missed, if it has waited for an attempt for ten
-    /// minutes, or if an attempt has taken two hours and twice as long as the last success.
+    /// Whether the latest due run has failed or is late. Alert on this property, and not on ``isDone``, which is false
+    /// during each run. The guide to jobs has the limits.
     public var isOverdue: Bool { check == .overdue }
-
-    init(_ record: JobRecord, due: DueTimes, previous: Int64, at now: Int64) {
-        lastDueTime = Redlock.Timestamp(millisecondsSince1970: due.last)
-        nextDueTime = Redlock.Timestamp(millisecondsSince1970: due.next)
-        job = JobStatus(record)
-        check = RunCheck(record, due: due, previous: previous, at: now)
-    }
 }
 
 extension ScheduleStatus: CustomStringConvertible {
@@ -59,6 +50,19 @@ extension Redlock {
                 resource: resource)
         }
         let due = try schedule.timetable.times(at: now)
-        return ScheduleStatus(record, due: due, previous: try schedule.timetable.times(at: due.last - 1).last, at: now)
+        let previous = try schedule.timetable.times(at: due.last - 1).last
+        var scheduled = record
+        // The success of a named run has replaced that of the last scheduled one, which its own key still has.
+        if let success = record.lastSuccess, success.run.times == nil {
+            scheduled.lastSuccess = nil
+            for time in [previous, due.last] {
+                let attempt = try await jobRecord(of: resource, run: ScheduledRun.name(at: time)).latest
+                if attempt?.outcome == .succeeded { scheduled.lastSuccess = attempt }
+            }
+        }
+        return ScheduleStatus(
+            lastDueTime: Timestamp(millisecondsSince1970: due.last),
+            nextDueTime: Timestamp(millisecondsSince1970: due.next), job: JobStatus(record),
+            check: RunCheck(scheduled, due: due, previous: previous, at: now))
     }
 }

@@ -1,8 +1,14 @@
 /// Compares the record of a job with its schedule.
 ///
-/// An alert must not fire while a run is under way, but a job that hangs or never starts must not pass either. The
-/// rule: *a run that is not done is overdue if the run before it was missed, if it has waited for an attempt for ten
-/// minutes, or if an attempt has taken two hours and twice as long as the last success.*
+/// An alert must not fire while a run is under way, but a job that hangs or never starts must not pass either. A run
+/// that is not done is overdue:
+///
+/// | State of the run | From when |
+/// | --- | --- |
+/// | the run before it is not done either, unless this is the job's first attempt ever | at once |
+/// | it waits for its first or its next attempt | after ten minutes |
+/// | an attempt is running | after two hours, and twice the time of the last success |
+/// | its last allowed attempt has failed | at once |
 package enum RunCheck: Hashable, Sendable {
     case done
     case underWay
@@ -18,14 +24,15 @@ package enum RunCheck: Hashable, Sendable {
     ///   - due: The due times of the latest run and of the next.
     ///   - previous: The due time of the run before the latest.
     package init(_ record: JobRecord, due: DueTimes, previous: Int64, at now: Int64) {
-        // A named run, such as one by hand, counts for the run that was due at its start. The next run may have started
-        // early, but a later one comes from a wrong clock, and must not hide a failure.
-        let success = record.lastSuccess.map { $0.run.times?.last ?? $0.startedAt } ?? .min
+        func hasSucceeded(from start: Int64) -> Bool {
+            // The next run may have started early. A later one comes from a wrong clock, and must not hide a failure.
+            record.lastSuccess?.run.times.map { (start...due.next).contains($0.last) } == true
+        }
         let attempt = record.latest.flatMap { $0.run.times?.last == due.last ? $0 : nil }
         let isFirstAttemptEver = attempt != nil && record.lastSuccess == nil && record.lastFailure == nil
-        if (due.last...due.next).contains(success) {
+        if hasSucceeded(from: due.last) {
             self = .done
-        } else if (previous...due.last).contains(success) || isFirstAttemptEver {
+        } else if hasSucceeded(from: previous) || isFirstAttemptEver {
             let limit = attempt.map { Self.limit(of: $0, after: record.lastSuccess) } ?? due.last + Self.usualDelay
             self = now <= limit ? .underWay : .overdue
         } else {

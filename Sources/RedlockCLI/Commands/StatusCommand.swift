@@ -141,7 +141,7 @@ enum StatusCommand {
             guard let job = view.jobs[name] else { return ExitCode.unavailable }
             let problem: String
             if let schedule = view.schedules[name], schedule.isOverdue {
-                problem = "has not done its run of \(schedule.lastDueTime)"
+                problem = "is overdue with its run \(schedule.lastDueTime)"
             } else if let maximumAge, job?.hasSucceeded(within: maximumAge) != true {
                 problem = "has not succeeded in the last \(maximumAge.argument)"
             } else {

@@ -35,15 +35,6 @@ struct RunCheckTests {
         #expect(checks == [.done, .done, .overdue])
     }
 
-    @Test("A named run counts for the run that was due at its start")
-    func named() {
-        var byHand = RunAttempt(
-            run: Run(name: "by hand"), number: 1, holder: RunAttempt.Holder(name: "", lease: ""),
-            startedAt: 6_005 * Self.minute)
-        byHand.outcome = .succeeded
-        #expect(check(attempt(run: 10, .succeeded), byHand, minute: 59) == .done)
-    }
-
     @Test("A run may take two hours or twice its last time, and wait ten minutes for each attempt")
     func underWay() {
         let previous = attempt(run: 9, .succeeded)
