@@ -7,7 +7,9 @@ import FoundationNetworking
 
 extension HTTPRequest {
     private static let mark = HTTPHeader("X-Forwarded-To-Leader")
-    private static let connectionHeaders: Set<HTTPHeader> = [.connection, .host, .contentLength, .transferEncoding]
+    private static let connectionHeaders: Set<HTTPHeader> = [
+        .connection, .host, .contentLength, .contentEncoding, .transferEncoding,
+    ]
 
     /// Whether another instance has forwarded this request. It is not forwarded again, so it cannot go round in a circle.
     var isForwarded: Bool { headers[Self.mark] != nil }
@@ -20,7 +22,7 @@ extension HTTPRequest {
         var request = URLRequest(url: target)
         request.httpMethod = method.rawValue
         request.timeoutInterval = 3
-        for (name, value) in headers where !Self.connectionHeaders.contains(name) {
+        for (name, value) in headers where !Self.connectionHeaders.contains(name) || name == .contentEncoding {
             request.setValue(value, forHTTPHeaderField: name.rawValue)
         }
         request.setValue("1", forHTTPHeaderField: Self.mark.rawValue)
@@ -28,7 +30,7 @@ extension HTTPRequest {
         request.setValue("close", forHTTPHeaderField: "Connection")
         do {
             request.httpBody = try await bodyData
-            let (body, response) = try await URLSession.shared.data(for: request)
+            let (body, response) = try await Relay.session.data(for: request)
             guard let response = response as? HTTPURLResponse else { throw URLError(.badServerResponse) }
             var forwarded = HTTPResponse(statusCode: HTTPStatusCode(response.statusCode, phrase: ""), body: body)
             for case (let name as String, let value as String) in response.allHeaderFields
@@ -42,4 +44,21 @@ extension HTTPRequest {
             return HTTPResponse(.gatewayTimeout, "the leader has not answered, and may have done the work")
         }
     }
+}
+
+/// A session that keeps nothing of one client for the next, and leaves redirects to the client. Like every URLSession,
+/// it decompresses a body, and joins repeated headers.
+private final class Relay: NSObject, URLSessionTaskDelegate {
+    static let session: URLSession = {
+        let configuration = URLSessionConfiguration.ephemeral
+        configuration.httpCookieStorage = nil
+        configuration.urlCache = nil
+        configuration.urlCredentialStorage = nil
+        return URLSession(configuration: configuration, delegate: Relay(), delegateQueue: nil)
+    }()
+
+    func urlSession(
+        _: URLSession, task: URLSessionTask, willPerformHTTPRedirection: HTTPURLResponse, newRequest: URLRequest,
+        completionHandler: @escaping @Sendable (URLRequest?) -> Void
+    ) { completionHandler(nil) }
 }
