@@ -67,6 +67,7 @@ extension SQLCommandPlan {
         let key = command.key
         let ownerID = command.ownerID
         let state = SQLStatement.state(key: key)
+        // Passing a key to its own owner changes only the label.
         let announce = command.announcement.map {
             [SQLStatement.pass(key: key, ownerID: ownerID, to: ownerID, label: label + $0.stored)]
         }

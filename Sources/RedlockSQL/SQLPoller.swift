@@ -23,7 +23,7 @@ final class SQLPoller {
     private var subscribed: Set<[UInt8]> = []
     /// The confirmations of subscriptions, buffered until ``flush()``.
     private var confirmations: [Push] = []
-    /// The places whose polls are in flight.
+    /// The places whose polls are in flight. That of a follower has the order `last`.
     private var unanswered: [SQLPlace] = []
     private var nextPoll = Int64.max
     /// The end of the pause after the latest polls.

@@ -16,7 +16,7 @@ package func utcText(secondsSince1970 seconds: Int64) -> String {
     Date(timeIntervalSince1970: Double(seconds)).ISO8601Format()
 }
 
-/// Parses a time as in RFC 3339, whose seconds may be left out. Returns nil for any other text.
+/// Parses a time as in RFC 3339, in whole seconds, which may be left out. Returns nil for any other text.
 package func secondsSince1970(iso8601 text: String) -> Int64? {
     let full = text.dropFirst(16).hasPrefix(":") ? text : text.prefix(16) + ":00" + text.dropFirst(16)
     let (local, zone) = (full.prefix(19) + "Z", full.dropFirst(19))

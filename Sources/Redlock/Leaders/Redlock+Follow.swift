@@ -4,8 +4,9 @@ internal import RedlockPlatform
 extension Redlock {
     /// Reads who leads now. The caller need not be a candidate, and takes no place in the queue.
     ///
-    /// The call takes one round trip to a quorum, and concurrent calls share it. If the nodes are silent, it returns
-    /// `unknown` after 3 s by default. To route many requests, keep the latest element of ``leaders(of:)`` instead.
+    /// The call takes one round trip to a quorum, or two if it must wait for an earlier read. If the nodes are silent, it
+    /// returns `unknown` within 6 s by default. To route many requests, keep the latest element of ``leaders(of:)``
+    /// instead.
     ///
     /// ```swift
     /// if let url = try await redlock.leader(of: "scheduler").leader?.value { print("the leader is at \(url)") }

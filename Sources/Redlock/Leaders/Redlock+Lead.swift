@@ -117,7 +117,7 @@ extension Redlock {
 }
 
 extension Redlock {
-    /// Renews a new lease, which writes its announcement. Returns once that has succeeded, or the lease is of no use.
+    /// Renews a new lease, which writes its announcement. Returns once that has succeeded, or the lease is lost.
     func announce(_ lease: Lease) async {
         while (try? await lease.extend()) == nil, lease.isValid, lease.loss == nil, !WaitScope.isInterrupted {
             await Sleep(until: deadline(after: configuration.retryDelay)).wait(on: lease.driver)

@@ -14,8 +14,8 @@ extension Redlock {
             self.millisecondsSince1970 = millisecondsSince1970
         }
 
-        /// Parses a time with its offset from UTC, such as `2027-03-28T00:30Z` or `2027-03-28T01:30:00+01:00`. Returns
-        /// nil for any other text.
+        /// Parses a time in whole seconds with its offset from UTC, such as `2027-03-28T00:30Z` or
+        /// `2027-03-28T01:30:00+01:00`. Returns nil for any other text.
         public init?(_ text: String) {
             guard let seconds = secondsSince1970(iso8601: text) else { return nil }
             self.init(millisecondsSince1970: seconds * 1_000)

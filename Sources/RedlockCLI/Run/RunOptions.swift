@@ -176,8 +176,10 @@ struct RunOptions: Sendable {
                 throw UsageError("--\(other) cannot be combined with --\(mode): they require different kinds of lock")
             }
         }
-        if let text = arguments.bytes("announce"), text.nodeScheme != nil, text.contains(where: "@=".utf8.contains) {
-            throw UsageError("--announce is shown to all clients; remove the user, password and options from the URL")
+        if let text = arguments.value("announce"), Array(text.utf8).nodeScheme != nil,
+            text.contains("@") || text.lowercased().contains("password=")
+        {
+            throw UsageError("--announce is shown to all clients; remove the user and the password from the URL")
         }
         if arguments.has("announce"), !arguments.has("forever") { throw UsageError("--announce needs --forever") }
         let excludedByForever = ["wait", "nonblock", "release-at-exit", "at-least"] + OnceOptions.names

@@ -97,6 +97,8 @@ extension Follower {
             } else if let result = search.read.result(effects.policy) {
                 finish(search, as: result, effects: &effects)
             } else if isStale, search.read.awaitsOnlyLateNodes {
+                // The answers disagree because the lock has just changed hands, and a hung node must not delay the
+                // next look. Single calls do not replace a read, or none would finish on slow nodes.
                 return sendRead(effects: &effects)
             } else if search.read.pending.isEmpty {
                 finish(search, as: .unknown, effects: &effects)
@@ -116,6 +118,7 @@ extension Follower {
         }
         search = Search(read: read, deadline: search?.deadline ?? searchDeadline(effects), callers: callers)
         newCallers = []
+        // The nodes that are down have failed already, which may end the search.
         advance(effects: &effects)
     }
 
@@ -134,13 +137,16 @@ extension Follower {
         if isNews || !search.callers.isEmpty {
             effects.answer(.leadership(leadership, of: key, callers: search.callers))
         }
-        guard isFollowing else { return endFollowing(at: now) }
-        expiry = leadership.leader == nil ? .distantFuture : search.read.firstExpiry
-        wakeUp = min(
-            Standby.nextRenewal(at: effects.context), max(search.read.firstExpiry, now + Limits.imminentExpiry))
+        if isFollowing { planRead(after: search.read, at: effects.context) } else { endFollowing(at: now) }
+    }
+
+    private mutating func planRead(after read: LeaderRead, at context: borrowing Context) {
+        let hasLeader = shown?.leadership.leader != nil
+        expiry = hasLeader ? read.firstExpiry : .distantFuture
+        wakeUp = min(Standby.nextRenewal(at: context), max(read.firstExpiry, context.now + Limits.imminentExpiry))
         // A successor usually comes at once, and may not notify. So look again soon, with doubling delays.
-        if leadership.leader == nil, let since = shown?.since {
-            wakeUp = min(wakeUp, now + max(now - since, effects.policy.retryDelay))
+        if !hasLeader, let since = shown?.since {
+            wakeUp = min(wakeUp, context.now + max(context.now - since, context.policy.retryDelay))
         }
     }
 }
