@@ -18,7 +18,7 @@ package enum RedlockCommand {
 
     private static let admin = Program(
         "redlock admin", summary: "runs occasional maintenance tasks on the nodes", version: version,
-        subcommands: [CarryOverCommand.subcommand, ForgetCountersCommand.subcommand])
+        subcommands: [CarryOverCommand.subcommand])
 
     /// The state that the process inherited. It is captured on first access, so `main` must read it first.
     static let start = ProcessStart()

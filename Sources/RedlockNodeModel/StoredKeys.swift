@@ -395,8 +395,8 @@ extension StoredKeys {
         }
     }
 
-    /// Models `redlock admin forget-counters --older-than`: raises the low-water mark to the node's clock minus `age`
-    /// (in nanoseconds), and deletes the counters at or below the mark.
+    /// Models a clean-up of the counters: raises the low-water mark to the node's clock minus `age` (in nanoseconds),
+    /// and deletes the counters at or below the mark.
     package mutating func forgetCounters(olderThan age: Int64, at reading: Int64) {
         let horizon = (reading - age) / 1_000
         lowWaterMark = max(lowWaterMark, horizon)

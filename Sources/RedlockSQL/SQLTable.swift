@@ -130,8 +130,6 @@ package enum SQLTable {
 protocol BlockingTable {
     /// The table name to use in SQL statements.
     var name: String { get }
-    /// The SQL text of ``SQLStatement/clock``.
-    var clock: String { get }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome
 
@@ -152,10 +150,4 @@ protocol BlockingTable {
 
     /// Returns the first `limit` unexpired keys from `start` on, sorted. The keys are hex-encoded.
     func liveKeys(from start: [UInt8], limit: Int) throws(SQLTable.Failure) -> SQLResult
-
-    /// Deletes the old fencing counters in the page of rows after `cursor`. Returns the number of counters in the page,
-    /// the number deleted, and the page's last key, which is the next cursor. A cursor is a key in hexadecimal.
-    func forgetCounters(
-        upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
-    ) throws(SQLTable.Failure) -> SQLResult
 }

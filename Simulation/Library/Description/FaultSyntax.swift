@@ -157,7 +157,7 @@ package struct FaultSyntax: Sendable {
         FaultSyntax(
             verb: "forget-counters", kinds: ["node": .forgetCounters], parameters: ["age": ""],
             example: "forget-counters node 1 age 1s",
-            help: "`redlock admin forget-counters` deletes older fencing counters."),
+            help: "A clean-up deletes older fencing counters, and raises the low-water mark."),
         FaultSyntax(
             verb: "break", kinds: ["client": .breakLock], parameters: ["lock": "1", "for": "10ms"],
             example: "break client 2 lock 1",

@@ -48,7 +48,7 @@ package struct Fault: Hashable, Sendable {
         case partition
         /// The fencing counter `amount` is written into the node for all resources, and repaired after `duration`.
         case setCounters
-        /// Fencing counters that are older than `amount` are deleted, as `redlock admin forget-counters` does.
+        /// Fencing counters that are older than `amount` are deleted, and the low-water mark is raised.
         case forgetCounters
         /// The node's persistence changes to `text`, a ``SimulationOptions/Persistence``, and back after `duration`. If
         /// the node is down, the change applies at its next start.

@@ -291,17 +291,20 @@ final class LiveNode: @unchecked Sendable {
         }
     }
 
-    /// One step of `redlock admin forget-counters` that scans all keys.
+    /// Raises the low-water mark to the node's clock minus `age`, and deletes the counters up to the mark, atomically.
     ///
     /// - Parameter age: In nanoseconds.
     func forgetCounters(olderThan age: Int64) {
-        // The cutoff is beyond every time, so only the node's own clock decides.
-        guard case .array(let found)? = current.command("KEYS", "*\(Command.counterSuffix)") else { return }
-        for case .string(let key) in found {
-            current.command(
-                "EVAL", Script.forgetCounters.source, "2", Command.lowWaterMarkKey, key, String(Limits.fencingProposal),
-                String(age / 1_000), "0")
-        }
+        let script = """
+            local time = redis.call('time')
+            local mark = math.max(time[1] * 1000000 + time[2] - ARGV[2], tonumber(redis.call('get', KEYS[1])) or 0)
+            redis.call('set', KEYS[1], string.format('%.0f', mark))
+            for _, key in ipairs(redis.call('keys', ARGV[1])) do
+                local counter = key ~= KEYS[1] and tonumber(redis.pcall('get', key))
+                if counter and counter <= mark then redis.call('del', key) end
+            end
+            """
+        current.command("EVAL", script, "1", Command.lowWaterMarkKey, "*\(Command.counterSuffix)", String(age / 1_000))
     }
 
     func delete(_ key: String) { current.command("DEL", key) }

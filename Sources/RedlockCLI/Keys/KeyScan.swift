@@ -14,10 +14,10 @@ struct KeyScan {
         let reason: String
     }
 
-    /// Creates a scan for the keys that have this prefix and this suffix.
-    init(prefix: [UInt8], suffix: String = "", keysPerStep: Int) {
+    /// Creates a scan for the keys that have this prefix.
+    init(prefix: [UInt8], keysPerStep: Int) {
         let special = [UInt8]("\\*?[]^-".utf8)
-        pattern = prefix.flatMap { special.contains($0) ? [UInt8(ascii: "\\"), $0] : [$0] } + "*\(suffix)".utf8
+        pattern = prefix.flatMap { special.contains($0) ? [UInt8(ascii: "\\"), $0] : [$0] } + "*".utf8
         self.keysPerStep = keysPerStep
     }
 

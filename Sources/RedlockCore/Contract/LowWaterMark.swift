@@ -21,7 +21,4 @@ package enum LowWaterMark {
     /// Counters may be deleted only if the mark is at most this value. Clients may reject a higher mark, and the node
     /// could then not vote on those resources.
     package static let highest = Limits.fencingProposal
-
-    package static let refusal =
-        "the low-water mark of the fencing counters is malformed or exceeds \(highest). Correct it first; see docs/operations/maintenance.md"
 }

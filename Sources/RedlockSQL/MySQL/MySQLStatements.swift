@@ -69,18 +69,6 @@ enum MySQLStatements {
 
     static let clock = "SELECT \(microseconds("UTC_TIMESTAMP(6)"))"
 
-    /// Returns the SQL that deletes one page of old fencing counters. See
-    /// ``BlockingTable/forgetCounters(upTo:prefix:after:isDry:)``.
-    static func forgetCounters(upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool) -> [String] {
-        let hasCounter = "fencing_token > 0 AND LEFT(resource, \(prefix.count)) = \(literal(prefix))"
-        let isOld = "\(hasCounter) AND fencing_token <= \(horizon) AND expires < UTC_TIMESTAMP(6)"
-        let count =
-            "SELECT count(*), SUM(\(isOld)) INTO @numbers, @old FROM redlock WHERE \(page(after: cursor)) AND \(hasCounter)"
-        let counting = [findPage(after: cursor), count]
-        guard !isDry else { return counting + ["SELECT @numbers, CAST(@old AS SIGNED), HEX(@last)"] }
-        return counting + [deletePage(after: cursor, where: isOld), "SELECT @numbers, ROW_COUNT(), HEX(@last)"]
-    }
-
     /// Returns the SQL texts that implement a statement. Their results are merged into one ``SQLResult``: the rows are
     /// concatenated, and the counts of changed rows are added.
     static func texts(for statement: SQLStatement, isMariaDB: Bool) -> [String] {

@@ -16,7 +16,6 @@ struct MySQLTable: BlockingTable {
     }
 
     var name: String { "redlock" }
-    var clock: String { MySQLStatements.clock }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome {
         guard try run("SHOW TABLES LIKE 'redlock'").row.isEmpty else { return .found }
@@ -59,16 +58,6 @@ struct MySQLTable: BlockingTable {
             SELECT HEX(resource) FROM redlock FORCE INDEX (PRIMARY) WHERE resource >= X'\(start.hexadecimal)'
             AND expires > UTC_TIMESTAMP(6) ORDER BY resource LIMIT \(limit)
             """)
-    }
-
-    func forgetCounters(
-        upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
-    ) throws(SQLTable.Failure) -> SQLResult {
-        var result = SQLResult()
-        for statement in MySQLStatements.forgetCounters(upTo: horizon, prefix: prefix, after: cursor, isDry: isDry) {
-            result = try run(statement)
-        }
-        return result
     }
 
     @discardableResult

@@ -403,29 +403,6 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// Returns the SQL that deletes one page of old fencing counters. See
-    /// ``BlockingTable/forgetCounters(upTo:prefix:after:isDry:)``.
-    func forgetCounters(upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool) -> String {
-        let page = "resource > decode('\(cursor.filter(\.isHexDigit))', 'hex')"
-        let counters = """
-            FROM \(table) WHERE \(page) AND resource <= (TABLE last) AND fencing_token > 0
-            AND substring(resource FOR \(prefix.count)) = decode('\(prefix.hexadecimal)', 'hex')
-            """
-        let old = "SELECT resource \(counters) AND fencing_token <= \(horizon) AND expires < clock_timestamp()"
-        // Delete only counters up to the low-water mark that is stored in the table. The mark was raised earlier, but a
-        // pooler may since have switched to a server with a lower mark.
-        let deletion = """
-            DELETE FROM \(table) WHERE resource = ANY (ARRAY (
-            \(old) AND fencing_token <= (SELECT fencing_token FROM \(table) WHERE resource = '') FOR UPDATE SKIP LOCKED)) RETURNING 1
-            """
-        return """
-            WITH last AS (SELECT resource FROM (SELECT resource FROM \(table) WHERE \(page)
-            ORDER BY resource LIMIT \(SQLStatement.pageRows)) page ORDER BY resource DESC LIMIT 1),
-            old AS (\(isDry ? old : deletion))
-            SELECT (SELECT count(*) \(counters)), count(*), encode((TABLE last), 'hex') FROM old
-            """
-    }
-
     /// The statements that create the table. Roles must be granted access separately.
     var creation: String {
         """

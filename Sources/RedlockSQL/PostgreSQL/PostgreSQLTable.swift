@@ -18,7 +18,6 @@ final class PostgreSQLTable: BlockingTable {
     }
 
     var name: String { statements.table }
-    var clock: String { statements.text(.clock) }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome {
         if case let stranger?? = try run(PostgreSQLInspection(table: name).stranger).row.first {
@@ -70,12 +69,6 @@ final class PostgreSQLTable: BlockingTable {
             SELECT encode(resource, 'hex') FROM \(name) WHERE resource >= decode('\(start.hexadecimal)', 'hex')
             AND expires > clock_timestamp() ORDER BY resource LIMIT \(limit)
             """)
-    }
-
-    func forgetCounters(
-        upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
-    ) throws(SQLTable.Failure) -> SQLResult {
-        try run(statements.forgetCounters(upTo: horizon, prefix: prefix, after: cursor, isDry: isDry))
     }
 
     @discardableResult

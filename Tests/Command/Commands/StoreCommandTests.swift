@@ -128,65 +128,25 @@ struct SQLCommandTests {
 }
 #endif
 
-@Suite("redlock admin forget-counters on other stores", .timeLimit(.minutes(2)), .throttled(.servers))
+@Suite("The low-water mark on SQL and etcd", .timeLimit(.minutes(2)), .throttled(.servers))
 struct StoreNumberTests {
-    /// Slow: servers of each store start.
-    @Test(
-        "forget-counters deletes old SQL and etcd counters by prefix; new tokens exceed the low-water mark",
-        arguments: OtherStore.all
-    )
-    func forget(on store: OtherStore) async throws {
+    @Test("A new token exceeds the low-water mark, also if the client's clock is far behind", arguments: OtherStore.all)
+    func aboveMark(on store: OtherStore) async throws {
         let server = try await store.start()
-        let (old, new): (Int64, Int64) = (1_000_000, 4_000_000_000_000_000)
-        for name in ["lock:a", "lock:b", "other"] { server.setFencingCounter(of: name, to: old) }
-        server.setFencingCounter(of: "lock:new", to: new)
-        func run(_ words: String...) async throws -> String {
-            let command = [Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--key-prefix", "lock:"]
-            let outcome = try await Programs.run(command + words + ["--node", server.url])
-            #expect(outcome.status == .exited(0), "\(outcome.lines)")
-            return outcome.lines.joined()
-        }
-        #expect(try await run("--dry-run").contains("3 counters, 2 would be deleted"))
-        #expect(server.fencingCounter(of: "lock:a") == old)
-        #expect(try await run().contains("3 counters, 2 deleted"))
-        let left = ["lock:a", "lock:b", "other", "lock:new"].map { server.fencingCounter(of: $0) }
-        #expect(left == [nil, nil, old, new])
-
-        server.kill()
-        let command = [Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", server.url]
-        let failed = try await Programs.run(command)
-        #expect(failed.status == .exited(69) && failed.lines.joined().contains("not finished"), "\(failed.lines)")
-        try await server.start()
-
-        server.setLowWaterMark(to: (1 << 52) + 1)
-        let refused = try await Programs.run(command)
-        #expect(refused.status == .exited(69) && refused.lines.joined().contains("Correct it"), "\(refused.lines)")
-        #expect(server.fencingCounter(of: "other") == old)
-
-        // As if this client's clock were years behind the low-water mark.
-        server.setLowWaterMark(to: new)
-        #expect(try await run("--dry-run").contains("low-water mark \(new)"))
+        let mark: Int64 = 4_000_000_000_000_000
+        server.setLowWaterMark(to: mark)
         let (redlock, events) = try Redlock.observed([server.url]) { $0.fencing = true }
         await events.nodesConnected(1)
         let lease = try await redlock.acquire("lock:a", ttl: .seconds(60), waitingUpTo: .zero)
-        #expect(lease.fencingTokenIfAny == new + 1)
+        #expect(lease.fencingTokenIfAny == mark + 1)
         await lease.release()
         await redlock.shutdown()
     }
 
     #if Etcd
-    @Test("forget-counters leaves etcd unchanged if the low-water mark is not a 19-digit number")
+    @Test("A low-water mark that is not a 19-digit number fails a fenced lock, and is not taken for another holder")
     func malformedLowWaterMark() async throws {
         let server = try await EtcdServer.start()
-        server.setFencingCounter(of: "r", to: 1_000_000)
-        for text in ["1700000000000000", "", "#bad"] {
-            server.setLowWaterMark(text: text)
-            let outcome = try await CLI.run([
-                "admin", "forget-counters", "--older-than", "1h", "--node", server.url,
-            ])
-            #expect(outcome.status == .exited(69) && server.fencingCounter(of: "r") == 1_000_000, "\(text)")
-        }
-        // A lock fails at such a low-water mark, and does not take it for another holder.
         server.setLowWaterMark(text: "1700000000000000")
         let (redlock, events) = try Redlock.observed([server.url]) { $0.fencing = true }
         await events.nodesConnected(1)
@@ -198,4 +158,3 @@ struct StoreNumberTests {
     }
     #endif
 }
-#endif

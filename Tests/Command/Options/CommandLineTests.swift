@@ -240,7 +240,7 @@ struct CommandLineTests {
             "cd \(folder.path); echo 'REDLOCK_KEY_PREFIX=a # b' >conf; $R run --config conf r -- true", exits: 64,
             saying: "a comment")
         try await cluster.expect(
-            "cd \(folder.path); echo REDLOCK_TTL=1m >conf; $R admin forget-counters --config conf --older-than 1h")
+            "cd \(folder.path); echo REDLOCK_TTL=1m >conf; $R list --config conf")
         try await cluster.expect("$R run --config /missing r -- true", exits: 64, saying: "/missing")
         withExtendedLifetime(folder) {}
     }

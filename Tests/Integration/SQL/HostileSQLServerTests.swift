@@ -36,7 +36,7 @@ struct HostileSQLServerTests {
     func trickle(scheme: String, header: [UInt8]) async throws {
         let server = try HostileServer(.trickles(after: header))
         let url = "\(scheme)://app@127.0.0.1:\(server.port)/locks" + (scheme == "mysql" ? "" : "?sslmode=disable")
-        let commands = try ["init", "list", "status job", "doctor", "admin forget-counters --older-than 1h"].map {
+        let commands = try ["init", "list", "status job", "doctor"].map {
             try Conversation([Programs.redlock] + $0.split(separator: " ").map(String.init) + ["--node", url])
         }
         for command in commands { await command.expect(exit: 69) }

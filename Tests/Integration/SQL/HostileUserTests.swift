@@ -124,8 +124,6 @@ struct HostileUserTests {
             pooler.map { "postgres://admin@127.0.0.1:\($0.port)/locks" }
             ?? server.url(user: login) + (way == "SET ROLE" ? "?options=-c%20role%3Dclient" : "")
         #expect(try await Redlock.firstAnswer(of: url) == "granted")
-        let forgetting = try await CLI.run(["admin", "forget-counters", "--older-than", "1h", "--node", url])
-        #expect(forgetting.status == .exited(0), "\(forgetting.lines)")
         #expect(try !Self.isStolen(on: server))
         // The other users of a pooled session keep their triggers.
         #expect(try ServerProcess.run(["psql", "-XqAt", url, "-c", "SHOW session_replication_role"]) == "origin\n")
@@ -142,9 +140,7 @@ struct HostileUserTests {
                 AS $$BEGIN GRANT ALL ON public.secret TO poor; RETURN now(); END$$
             """)
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
-        _ = try await CLI.run([
-            "admin", "forget-counters", "--older-than", "1h", "--node", server.url,
-        ])
+        _ = try await CLI.run(["list", "--node", server.url])
         #expect(try !Self.isStolen(on: server))
     }
 

@@ -184,7 +184,7 @@ struct SQLNodeTests {
     }
 
     @Test(
-        "A row that another session has locked hinders neither the clean-up nor `forget-counters`",
+        "A row that another session has locked does not hinder the clean-up",
         arguments: SQLStore.allCases)
     func lockedRow(on store: SQLStore) async throws {
         let server = try await store.start(
@@ -196,10 +196,6 @@ struct SQLNodeTests {
             store(
                 postgreSQL: "BEGIN; \(change); PREPARE TRANSACTION 'open'",
                 mariaDB: "XA START 'open'; \(change); XA END 'open'; XA PREPARE 'open'"))
-        let forgotten = try await CLI.run([
-            "admin", "forget-counters", "--older-than", "30d", "--node", server.url,
-        ])
-        #expect(forgotten.lines.joined().contains(" 600 counters, 599 deleted"), "\(forgotten.lines)")
         let redlock = try Redlock.forTest([server.url])
         try await eventually("the other rows are gone") {
             _ = await redlock.answer()

@@ -30,9 +30,8 @@ struct ClusterTests {
             $R release $last
             $R status $LOOK --prefix held
             $R break $LOOK -y --owner ${ticket:9:8} held1; $R status $LOOK held1 || test $? = 1
-            $R admin forget-counters --older-than 1h
             $R doctor --time-limit 60s || test $? = 1
-            """, saying: "held3", "3 counters, 0 deleted", "a cluster of 3 shards", "keys begin with {redlock")
+            """, saying: "held3", "a cluster of 3 shards", "keys begin with {redlock")
     }
 
     @Test("A release wakes a waiter, whose fencing token is higher")

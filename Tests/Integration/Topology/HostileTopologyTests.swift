@@ -85,7 +85,7 @@ struct HostileTopologyTests {
             """
             for kind in '' --shared '--permits 2' --fencing '--fencing s' '--at-least 10ms' '--once 2030-01-01T03:00'; do
                 $RUN --ttl 3s $kind r -- sleep 1.1 & $RUN --ttl 3s $kind r -- $R status $LOOK r; wait
-            done 2>&1; $R admin forget-counters --older-than 1h
+            done 2>&1
             """)
         let redlock = try Redlock.forTest(server.urls)
         await withTaskGroup { group in

@@ -19,8 +19,8 @@ struct SentinelTests {
         try await set.expect(
             "set -e; $R init --never-used; t=$($ACQUIRE --ttl 30s --fencing held); $R status $LOOK --prefix h; "
                 + "$R break $LOOK -y --owner ${t:9:8} held; "
-                + "$R admin forget-counters --older-than 1h; $R doctor --time-limit 60s || test $? = 1",
-            saying: "held", "1 counters", "a set of Sentinels",
+                + "$R doctor --time-limit 60s || test $? = 1",
+            saying: "held", "a set of Sentinels",
             "down-after-milliseconds")
     }
 

@@ -36,7 +36,7 @@ struct FencingScriptTests {
         node.command("DEL", "{k}:fencing")
         #expect(acquire(cluster, name: "k", token: 100) == .tooLow(token))
         #expect(acquire(cluster, name: "other", token: WallClock.microseconds) == .granted, "one clock moves one name")
-        // A client of 0.1.0 writes only the key, and forget-counters only the mark.
+        // A client of 0.1.0 writes only the key, and a clean-up only the mark.
         node.command("SET", "{k}:fencing", "99")
         #expect(acquire(cluster, name: "k", token: 100) == .tooLow(token))
         node.command("DEL", "{k}:fencing")
@@ -112,77 +112,6 @@ struct FencingScriptTests {
         // The script reads the low-water mark only if the number is missing.
         cluster.nodes[0].command("SET", "{k}:fencing", "99")
         #expect(acquire(cluster, 100) == .granted)
-    }
-
-    // MARK: Forgetting numbers
-
-    private func forget(
-        _ cluster: LocalCluster, cutoff: Int64, age: Int64 = 0, dry: Bool = false
-    ) -> [BlockingClient.Answer] {
-        let keys = [Command.lowWaterMarkKey] + ["a", "b", "c", "d", "e", "g"].map { "\($0):fencing" }
-        let answer = cluster.nodes[0].command(
-            ["EVAL", Script.forgetCounters.source, "7"] + keys + [String(cutoff), String(age), dry ? "1" : "0"])
-        guard case .array(let elements) = answer else {
-            Issue.record("\(String(describing: answer))")
-            return []
-        }
-        return elements
-    }
-
-    private func counts(
-        lowWaterMark: Int64, _ seen: Int64, _ deleted: Int64, _ bad: Int64 = 0, _ others: Int64 = 0
-    ) -> [BlockingClient.Answer] {
-        [.string(String(lowWaterMark))]
-            + [seen, deleted, bad, others].map { BlockingClient.Answer.integer($0) }
-    }
-
-    @Test("forget-counters raises the low-water mark and deletes all counters up to it")
-    func forgetting() throws {
-        let cluster = try LocalCluster(nodes: 1)
-        let node = cluster.nodes[0]
-        for (key, value) in [
-            ("a:fencing", "99"), ("b:fencing", "100"), ("c:fencing", "101"), ("d:fencing", "4503599627370497"),
-            ("e:fencing", "word"), ("f", "1"),
-        ] { node.command("SET", key, value) }
-        node.command("RPUSH", "g:fencing", "1")
-        #expect(forget(cluster, cutoff: 100, dry: true) == counts(lowWaterMark: 100, 4, 2, 1, 2))
-        #expect(node.command("DBSIZE") == .integer(7))
-        #expect(forget(cluster, cutoff: 100) == counts(lowWaterMark: 100, 4, 2, 1, 2))
-        #expect(node.command("GET", Command.lowWaterMarkKey) == .string("100"))
-        #expect(node.command("PTTL", Command.lowWaterMarkKey) == .integer(-1))
-        #expect(node.command("EXISTS", "a:fencing", "b:fencing") == .integer(0))
-        #expect(node.command("EXISTS", "c:fencing", "d:fencing", "e:fencing", "f", "g:fencing") == .integer(5))
-        // A second run with a lower cutoff deletes nothing more, and never lowers the low-water mark.
-        #expect(forget(cluster, cutoff: 50) == counts(lowWaterMark: 100, 2, 0, 1, 2))
-        #expect(node.command("GET", Command.lowWaterMarkKey) == .string("100"))
-    }
-
-    @Test("The cutoff of forget-counters is capped by the node's clock")
-    func forgettingLimits() throws {
-        let cluster = try LocalCluster(nodes: 1)
-        let node = cluster.nodes[0]
-        // The caller's clock is far ahead.
-        let day: Int64 = 86_400_000_000
-        guard case .string(let text)? = forget(cluster, cutoff: Limits.fencingProposal, age: day).first,
-            let lowWaterMark = Int64(text), case .array(let time) = node.command("TIME"),
-            case .string(let seconds) = time[0]
-        else { throw CancellationError() }
-        #expect(lowWaterMark <= (Int64(seconds) ?? 0) * 1_000_000 + 1_000_000 - day)
-    }
-
-    @Test(
-        "forget-counters fails on an invalid or implausible low-water mark, and deletes nothing",
-        arguments: [("SET", "word"), ("SET", "4503599627370497"), ("RPUSH", "1")])
-    func invalidLowWaterMark(verb: String, value: String) throws {
-        let cluster = try LocalCluster(nodes: 1)
-        cluster.nodes[0].command(verb, Command.lowWaterMarkKey, value)
-        cluster.nodes[0].command("SET", "a:fencing", "1")
-        guard
-            case .error(let text) = cluster.nodes[0].command(
-                "EVAL", Script.forgetCounters.source, "1", Command.lowWaterMarkKey, "100", "0", "0")
-        else { throw CancellationError() }
-        #expect(text.hasPrefix("FENCING the low-water mark of the fencing counters is malformed"))
-        #expect(cluster.nodes[0].command("EXISTS", "a:fencing") == .integer(1))
     }
 
     // MARK: Which numbers are accepted

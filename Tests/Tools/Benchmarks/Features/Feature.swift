@@ -122,10 +122,7 @@ extension Feature {
         }
         return (store == .redis ? [] : cycles) + [
             Feature(
-                name: "list", store: store, size: 1_000, preparation: load(.once), script: "$REDLOCK list", floor: keys),
-            Feature(
-                name: "forget-counters", store: store, size: 1_000, preparation: load(.fenced),
-                script: "$REDLOCK admin forget-counters --older-than 1h --rate 1000000", floor: keys),
+                name: "list", store: store, size: 1_000, preparation: load(.once), script: "$REDLOCK list", floor: keys)
         ]
     }
 
