@@ -281,7 +281,7 @@ extension Redlock {
         let renewal: AutoRenewal = autoRenew ? .on : .off
         return try await acquireAndUse(resource, kind, ttl: ttl, waitingUpTo: wait, renewal: renewal) { lease in
             guard await lease.isValidAfterCheck() else { return nil }
-            lease.beginWork(kind)
+            lease.keepMinimumHold(kind)
             return lease
         }
     }

@@ -95,11 +95,10 @@ extension ServerInfoReader {
         default: break
         }
         let words = error.lowercased()
-        let isTrouble = trouble.contains { words.contains($0) }
-        return isTrouble ? .other : nil
+        return outagePhrases.contains(where: words.contains) ? .other : nil
     }
 
-    private static let trouble = [
+    private static let outagePhrases = [
         "no upstream", "upstream failure", "upstream connection", "timeout", "timed out", "connection refused",
         "connection reset", "try again", "overload",
     ]

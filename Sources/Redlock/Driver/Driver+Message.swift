@@ -20,7 +20,7 @@ extension Driver {
         case cancelSleep(Sleep)
         /// The first observer was added, or the last one removed.
         case observersChanged
-        case beginWork(SessionID)
+        case keepMinimumHold(SessionID)
         /// Resumes the caller after all earlier messages are handled.
         case afterEarlier(Suspension)
         case shutdown(Suspension?)

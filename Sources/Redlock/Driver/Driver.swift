@@ -176,8 +176,8 @@ extension Driver {
         case .observersChanged:
             engine.reportsSteps = observers.wantSteps
             return nil
-        case .beginWork(let session):
-            return .beginWork(session)
+        case .keepMinimumHold(let session):
+            return .keepMinimumHold(session)
         case .afterEarlier(let caller):
             caller.resume()
             return nil

@@ -26,9 +26,9 @@ extension Redlock.Lease {
     }
 
     /// Records that the work has started, so that the release keeps the minimum hold.
-    package func beginWork(_ kind: LockKind<some Lease>) {
+    package func keepMinimumHold(_ kind: LockKind<some Lease>) {
         guard kind.hasMinimumHold else { return }
         state.withLock { $0.hasMinimumHold = true }
-        driver.post(.beginWork(session))
+        driver.post(.keepMinimumHold(session))
     }
 }

@@ -19,7 +19,7 @@ extension Redlock {
         var value: Value?
         let result = await execute(under: lease, isolation: isolation) {
             if kind.hasMinimumHold { try Task.checkCancellation() }
-            lease.beginWork(kind)
+            lease.keepMinimumHold(kind)
             value = try await body(lease)
         }
         guard let result else { return nil }

@@ -16,7 +16,7 @@ enum QuarantineHelp {
         """
 
     private static let safe = [
-        ("redlock init", "waits until the nodes grant, so that the first job need not"),
+        ("redlock init", "waits until the nodes grant, so that the first request does not wait"),
         ("three or five nodes", "no pause while more than half are up and out of quarantine"),
         (
             "?durable=true",
@@ -26,7 +26,7 @@ enum QuarantineHelp {
         (
             "12s in all clients",
             "with REDLOCK_QUARANTINE or --quarantine: a shorter pause, but work survives an outage of only 3s "
-                + "instead of 20s. 8s or more is safe, if no client is older than 0.3.0"
+                + "instead of 20s. 8s or more is safe"
         ),
     ]
 

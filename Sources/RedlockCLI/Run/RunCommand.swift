@@ -118,9 +118,7 @@ struct RunCommand {
 
     /// Releases the lock. Returns the error if the lease was lost while the child process ran, otherwise nil.
     private func release(_ lease: Lease, after verdict: Verdict) async -> RedlockError? {
-        // Despite its name, `beginWork` may be called after the work. It only makes the release respect the minimum
-        // hold time (`--at-least`).
-        lease.beginWork(options.kind)
+        lease.keepMinimumHold(options.kind)
         let watch = options.minimumHold != nil ? watchRelease(exit: verdict.exit) : nil
         defer { watch?.cancel() }
         do { try await lease.releaseAfterWork() } catch { return error }

@@ -43,7 +43,7 @@ struct RunOptions: Sendable {
                 "REDLOCK_TTL"),
             Option(
                 "wait", short: "w", value: .text("TIME"),
-                help: "limit of each wait for the lock, or `forever` (ttl + 5s, min 35s)"
+                help: "limit of each wait for the lock, or `forever` (ttl + 5s, at least 35s)"
             )
             .also("timeout"),
             Option(

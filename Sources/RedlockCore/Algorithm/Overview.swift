@@ -5,7 +5,7 @@
 /// mutual exclusion.
 ///
 /// 1. **Acquire** (Acquire.swift). Note the time, and send `SET key ownerID NX PX ttl` to all nodes at once. The owner
-///    ID is random, and new for each attempt.
+///    ID is random, and new for each attempt. Acquire.swift decides, and LockSession+Acquire.swift sends.
 /// 2. **Quorum** (Quorum.swift). Decide as soon as more than half have granted, or no longer can. A slow minority costs
 ///    no time.
 /// 3. **Validity** (Validity.swift). The lease ends one TTL after the time of step 1, less an allowance for clock

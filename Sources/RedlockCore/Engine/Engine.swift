@@ -131,7 +131,7 @@ extension Engine {
         case .detach(let session):
             if !sessions.change(session, { $0.detach(effects: &effects) }) { answerUnserved(input, effects: &effects) }
         case .drop(let session): sessions.change(session) { $0.drop(effects: &effects) }
-        case .beginWork(let session): sessions.change(session) { $0.minimumHold.beginWork() }
+        case .keepMinimumHold(let session): sessions.change(session) { $0.minimumHold.recordWork() }
         case .release(let session): sessions.release(session, effects: &effects)
         case .cancel(let session): sessions.cancel(session, effects: &effects)
         case .adminRequest(let id, let request): adminRequests.begin(request, id: id, effects: &effects)
@@ -293,7 +293,7 @@ extension Engine {
             effects.answer(
                 .adminAnswered(id, AdminRequests.answersAfterShutdown(nodes: effects.nodes.all.count, at: effects.now)))
         case .readLeader(let caller, let key): effects.answer(.leadership(.unknown, of: key, callers: [caller]))
-        case .start, .drop, .release, .beginWork, .cancel, .follow, .unfollow, .connected, .handshakeError,
+        case .start, .drop, .release, .keepMinimumHold, .cancel, .follow, .unfollow, .connected, .handshakeError,
             .disconnected, .answers, .pushed, .timer, .shutdown, .votesEnded:
             break
         }

@@ -18,7 +18,7 @@ package enum Input: Sendable {
     /// The holder releases the lease. A second release has no effect.
     case release(SessionID)
     /// The holder begins its work. The minimum hold time applies only if the work has begun.
-    case beginWork(SessionID)
+    case keepMinimumHold(SessionID)
     /// The caller cancels a pending acquire. This input has no effect once the lock has been granted or refused.
     case cancel(SessionID)
     /// Send administrative commands to the nodes. These commands belong to no session.

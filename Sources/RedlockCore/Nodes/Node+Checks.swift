@@ -179,10 +179,23 @@ extension Node {
         return countedSilenceStart(policy) + max(policy.silenceBeforeReplacement(of: index), allowance)
     }
 
+    /// Returns the time of the next dial beside the open connection. There are three reasons to dial:
+    ///
+    /// | Reason       | When                                            | What the dial shows                    |
+    /// | ------------ | ----------------------------------------------- | -------------------------------------- |
+    /// | replacement  | the connection has been silent for too long     | whether only this connection is dead   |
+    /// | confirmation | the last ``PrimaryCheck`` is about to expire    | whether the address still leads there  |
+    /// | silence      | a reply is overdue, so probes give no evidence  | whether another server has taken over  |
     private func primaryCheckDeadline(isHolding: Bool, policy: Policy) -> Instant {
         guard dialer.lateAt == nil else { return .distantFuture }
         let forReplacement = trust.primaryCheck.due(from: replaceableFrom(policy), policy: policy)
         guard trust.needsPrimaryCheck(policy) else { return forReplacement }
+        let forConfirmationOrSilence = trust.primaryCheck.due(
+            overdueAt: replyOverdueAt(isHolding: isHolding, policy: policy), openDial: dialer.latestStart, policy: policy)
+        return min(forReplacement, forConfirmationOrSilence)
+    }
+
+    private func replyOverdueAt(isHolding: Bool, policy: Policy) -> Instant {
         // A silent server may just be slow, so give it extra time to reply before opening a new connection. `latest`
         // caps this wait: after a failover, holders must reclaim their keys before the new primary grants locks.
         let latest = inFlight.lastAnswerAt + policy.reaction * 2 / 3
@@ -192,9 +205,7 @@ extension Node {
         // Without a lease, nothing is urgent. While dials reach the silent server, double the time between them.
         let reachedAt = trust.primaryCheck.reachedAt
         let backoffEnd = isHolding ? overdueAt : reachedAt + max(reachedAt - inFlight.silentSince, .zero)
-        let forCheck = trust.primaryCheck.due(
-            overdueAt: max(overdueAt, backoffEnd), openDial: dialer.latestStart, policy: policy)
-        return min(forReplacement, forCheck)
+        return max(overdueAt, backoffEnd)
     }
 
     private mutating func confirmIfDue(isHolding: Bool, into batch: inout Batch) {

@@ -80,38 +80,61 @@ extension RefusalDetails {
     }
 
     /// Returns the time of the next attempt, following the rule in Backoff.swift.
+    ///
+    /// | Refusal                               | Next attempt                                              |
+    /// | ------------------------------------- | --------------------------------------------------------- |
+    /// | all failed nodes are in quarantine    | when the first of them votes, within the fallback delay   |
+    /// | another outage                        | after the retry delay                                     |
+    /// | this permit is held, another is free  | at once                                                   |
+    /// | split votes                           | after a random backoff                                    |
+    /// | held, and a notification has come     | at once                                                   |
+    /// | held, and about to expire             | at the expiry, with a backoff if that is reported again   |
+    /// | held, and the request is a standby    | when the ``Standby`` is due                               |
+    /// | held, and no notification will come   | after the retry delay, or at an earlier expiry            |
+    /// | held                                  | after the fallback delay, or at an earlier expiry         |
     mutating func planNextAttempt(
         after attempt: Attempt, refusal: Refusal, polls: Bool, mayStandBy: Bool, at context: inout Context
     ) -> Instant {
-        let now = context.now
         let random = context.random()
-        let fallback = context.policy.fallbackDelay
-        guard refusal.reason == .heldByAnother else {
-            // If all failed nodes are in quarantine, wait until one of them votes, but no longer than the fallback
-            // delay. Earlier retries cannot succeed, and would only add load.
-            let ends = attempt.tally.failed.compactMap { attempt.tally[$0].quarantine?.until }
-            let end = ends.count == attempt.tally.failed.count ? ends.filter { now < $0 }.min() : nil
-            let delay = end.map { $0 - now } ?? context.policy.retryDelay(random: random)
-            return now + min(delay, fallback)
-        }
-        guard !refusal.isSplit else {
-            // The requested permit is held, but the nodes report another permit as free. Retry immediately, before
-            // another client takes the free permit.
-            if blockers.haveQuorum(context.policy.quorum) { return now }
-            return now
-                + Rules.splitDelay(after: splits, roundTrip: now - attempt.start, atMost: fallback, random: random)
-        }
+        if refusal.reason != .heldByAnother { return Self.retry(afterOutageOf: attempt, random: random, at: context) }
+        if refusal.isSplit { return retry(afterSplitOf: attempt, random: random, at: context) }
+        let delay =
+            polls || refusal.isForeign
+            ? context.policy.retryDelay(random: random)
+            : Rules.fallbackDelay(context.policy.fallbackDelay, random: random)
+        return planRetry(behindHolderOf: attempt, within: delay, mayStandBy: mayStandBy && !polls, at: &context)
+    }
+
+    private static func retry(afterOutageOf attempt: Attempt, random: UInt64, at context: borrowing Context) -> Instant {
+        let now = context.now
+        // Retries during a quarantine cannot succeed, and would only add load.
+        let ends = attempt.tally.failed.compactMap { attempt.tally[$0].quarantine?.until }
+        let end = ends.count == attempt.tally.failed.count ? ends.filter { now < $0 }.min() : nil
+        guard let end else { return now + min(context.policy.retryDelay(random: random), context.policy.fallbackDelay) }
+        return min(end, now + context.policy.fallbackDelay)
+    }
+
+    private func retry(afterSplitOf attempt: Attempt, random: UInt64, at context: borrowing Context) -> Instant {
+        let now = context.now
+        // The requested permit is held, but the nodes report another permit as free. Retry immediately, before another
+        // client takes the free permit.
+        if blockers.haveQuorum(context.policy.quorum) { return now }
+        let longest = context.policy.fallbackDelay
+        return now + Rules.splitDelay(after: splits, roundTrip: now - attempt.start, atMost: longest, random: random)
+    }
+
+    private mutating func planRetry(
+        behindHolderOf attempt: Attempt, within delay: Nanoseconds, mayStandBy: Bool, at context: inout Context
+    ) -> Instant {
+        let now = context.now
         let blocking = attempt.tally.refused.subtracting(blockers.strayKeys(context.policy.quorum))
         awaited = blocking
         guard notified.intersection(blocking).isEmpty else { return now }
-        let delay =
-            polls || refusal.isForeign
-            ? context.policy.retryDelay(random: random) : Rules.fallbackDelay(fallback, random: random)
         // A SQL server reports a key as about to expire while a transaction is changing its row. That commit may hang,
         // so back off exponentially while the report repeats.
         guard blockers.firstExpiry < now + Limits.imminentExpiry else {
             expiryBackoff = .zero
-            if mayStandBy, !polls, let holder = blockers.holder(context.policy.quorum) {
+            if mayStandBy, let holder = blockers.holder(context.policy.quorum) {
                 standby = Standby(behind: holder.ownerID, expiry: blockers.firstExpiry)
             }
             return standby?.wakeUp(at: context) ?? min(blockers.firstExpiry, now + delay)

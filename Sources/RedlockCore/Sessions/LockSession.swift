@@ -13,7 +13,7 @@ struct LockSession: Sendable {
 
     // State while waiting for the lock.
 
-    /// The state of the request until it is granted or refused. Only Wait.swift changes this property.
+    /// The state of the request until it is granted or refused. Only `Sessions` changes this property.
     var wait = Wait.queued
     var outageAllowance = OutageAllowance()
     /// The storage of ``refusals``. Stays nil if the first attempt is a plain SET that succeeds on all nodes.

@@ -24,7 +24,7 @@ struct MinimumHold: Sendable {
     /// Whether the current release keeps the key on the nodes instead of deleting it.
     var keepsKey: Bool { end != .distantPast }
 
-    mutating func beginWork() { hasWorked = true }
+    mutating func recordWork() { hasWorked = true }
 
     /// Decides whether the release must keep the key. If so, schedules a retry in case the release fails.
     ///

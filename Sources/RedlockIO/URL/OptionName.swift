@@ -5,7 +5,7 @@ internal import RedlockText
 /// same option as `sslmode`, `ssl-mode` or `sslMode`.
 struct OptionName: CustomStringConvertible {
     let description: String
-    private let letters: String
+    private let normalized: String
     private let words: [Substring]
 
     /// Substrings that indicate an option about security or the choice of the server.
@@ -29,20 +29,20 @@ struct OptionName: CustomStringConvertible {
         // Print the name only up to the first `:` or `=`. If the user wrote a wrong separator, as in
         // `password:secret=`, the text after it is a value that may be secret.
         description = String(text.prefix { !":=".contains($0) }).excerpt()
-        letters = text.lowercased().filter(\.isLetter)
+        normalized = text.lowercased().filter(\.isLetter)
         let spaced = zip(" " + text, text).map { previous, next in
             previous.isLowercase && next.isUppercase ? " \(next)" : "\(next)"
         }
         words = spaced.joined().lowercased().split { !$0.isLetter }
     }
 
-    func matches(_ option: URLOption) -> Bool { option.names.contains { OptionName($0).letters == letters } }
+    func matches(_ option: URLOption) -> Bool { option.names.contains { OptionName($0).normalized == normalized } }
 
     /// Whether this name looks like a typo of `name`: at most one letter is missing, added, replaced or moved.
     func isNearMiss(of name: String) -> Bool {
-        let known = OptionName(name).letters
-        guard abs(known.count - letters.count) <= 1 else { return false }
-        let difference = letters.difference(from: known)
+        let known = OptionName(name).normalized
+        guard abs(known.count - normalized.count) <= 1 else { return false }
+        let difference = normalized.difference(from: known)
         return difference.insertions.count <= 1 && difference.removals.count <= 1
     }
 
@@ -51,10 +51,10 @@ struct OptionName: CustomStringConvertible {
     func mayMatter(withValue value: Substring) -> Bool {
         let onlyPermits = words.first == "allow" && value == "true"
         let onlyCreates = words.first == "create"
-        guard !onlyPermits, !onlyCreates, !Self.tuningParts.contains(where: letters.contains) else { return false }
-        if ["server", "path", "name"].contains(letters) || URLScheme.tlsWords.contains(value.lowercased()[...]) {
+        guard !onlyPermits, !onlyCreates, !Self.tuningParts.contains(where: normalized.contains) else { return false }
+        if ["server", "path", "name"].contains(normalized) || URLScheme.tlsWords.contains(value.lowercased()[...]) {
             return true
         }
-        return Self.sensitiveParts.contains(where: letters.contains) || !Self.sensitiveWords.isDisjoint(with: words)
+        return Self.sensitiveParts.contains(where: normalized.contains) || !Self.sensitiveWords.isDisjoint(with: words)
     }
 }

@@ -354,7 +354,7 @@ struct ShutdownTests {
         play(nodes: 1) { script in
             let lock = script.acquire(minimumHold: .seconds(1))
             script.serve(0)
-            script.beginWork(lock)
+            script.keepMinimumHold(lock)
             script.release(lock)
             script.finish()
             #expect(script.sent(0).count(where: \.isRelease) == 1)

@@ -13,7 +13,7 @@ struct KeptKeyTests {
     private func hold(_ script: Script, atLeast: Nanoseconds = hour, beginsWork: Bool = true) -> SessionID {
         let lock = script.acquire(minimumHold: atLeast)
         script.reply(0..<script.nodeCount, .granted)
-        if beginsWork { script.beginWork(lock) }
+        if beginsWork { script.keepMinimumHold(lock) }
         _ = script.takeAnswers()
         return lock
     }
@@ -75,7 +75,7 @@ struct KeptKeyTests {
             ])
         play { script in
             let lock = hold(script, atLeast: .seconds(1))
-            script.beginWork(lock)
+            script.keepMinimumHold(lock)
             script.release(lock)
             script.advance(by: .seconds(1))
             #expect(script.takeAnswers() == [.released(lock)] && !script.isMinimumHoldLost)
@@ -173,7 +173,7 @@ struct KeptKeyTests {
         play(nodes: 1) { script in
             let lock = script.acquire(minimumHold: .seconds(1))
             script.serve(0)
-            script.beginWork(lock)
+            script.keepMinimumHold(lock)
             script.advance(by: .seconds(1))
             script.release(lock)
             #expect(script.operations(0).last == .verb(.release()))

@@ -159,7 +159,7 @@ struct WaitingTests {
             let lock = script.acquire(wait: .seconds(60), minimumHold: .seconds(60))
             script.refuseAll()
             script.refuseAll { $0 == 2 ? .refused(.waiter, milliseconds: 9, ahead: 1) : .granted }
-            script.beginWork(lock)
+            script.keepMinimumHold(lock)
             if isDetached { script.detach(lock) } else { script.release(lock) }
             #expect(script.hasLeftQueue(of: 2) && !script.hasLeftQueue(of: 0))
         }

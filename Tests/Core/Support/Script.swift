@@ -209,7 +209,7 @@ extension Script {
         if isLegal(id) { handle(.release(id)) }
     }
 
-    func beginWork(_ id: SessionID) { handle(.beginWork(id)) }
+    func keepMinimumHold(_ id: SessionID) { handle(.keepMinimumHold(id)) }
 
     /// Adopts a lease by its owner ID.
     @discardableResult

@@ -60,6 +60,18 @@ struct DataLossTracker: Sendable {
 
     /// Checks the server info for signs of a data loss.
     ///
+    /// | Server         | Marker                             | The quarantine                                         |
+    /// | -------------- | ---------------------------------- | ------------------------------------------------------ |
+    /// | new or changed | older than the last contact        | begins now, in full                                    |
+    /// | new or changed | its writer knew less than we do    | began at the marker's time, in full                    |
+    /// | new or changed | any other valid one                | is the marker's; "declared empty" changes nothing      |
+    /// | new or changed | none that is valid                 | begins now, for the inferred cause                     |
+    /// | unchanged      | declared empty                     | ends, if its cause was the first use                   |
+    /// | unchanged      | another client's, in place of none | has the worse cause and the later start of the two     |
+    /// | unchanged      | any other valid one                | stays                                                  |
+    /// | unchanged      | replaced by one that is invalid    | begins now, for the inferred cause                     |
+    /// | unchanged      | ours is missing, and is not denied | begins again                                           |
+    ///
     /// - Parameter lastContact: The time at which this client last reached the previously known server.
     mutating func observe(
         _ info: ServerInfo, isHandshake: Bool, askedAt: Instant, lastContact: Instant, at context: borrowing Context

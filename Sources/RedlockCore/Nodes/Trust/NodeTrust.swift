@@ -17,7 +17,7 @@ struct NodeTrust: Sendable {
     private var clockJump = (gain: Nanoseconds.zero, seenAt: Instant.distantPast)
     /// The end of the last reported quarantine.
     private var quarantineEnd = Instant.distantPast
-    private var warnings: Set<Warning> = []
+    var warnings = NodeWarnings()
     private var earlyExpiryReportedAt = Instant.distantPast
 
     init(node: Int) { self.node = node }
@@ -112,12 +112,12 @@ struct NodeTrust: Sendable {
         }
         primaryCheck.observe(info, askedAt: askedAt)
         if let policy = info.evictionPolicy {
-            warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)
+            warnings.reportOnce(.eviction, report: .evicts(node: node, policy: policy), into: &batch)
         }
         if isHandshake { observeDurability(of: info, into: &batch) }
         if let reason = info.clockProblem, batch.context.policy.quarantines {
             let cost = "each new process waits for a quarantine, and a flush may go unnoticed"
-            warn(.serverInfo, report: .unverified(node: node, "\(cost) (\(reason))"), into: &batch)
+            warnings.reportOnce(.serverInfo, report: .unverified(node: node, "\(cost) (\(reason))"), into: &batch)
         }
         return lossTracker.proposeMarker(policy: batch.policy) { batch.context.random() }.map {
             Command(marker: $0.description, insteadOf: info.marker)
@@ -129,7 +129,7 @@ struct NodeTrust: Sendable {
         lossTracker.isDurable = info.durability == .confirmed
         guard case .refuted(let reason) = info.durability, batch.policy.quarantines else { return }
         let cost = "the URL has durable=true, but a restart causes the full quarantine"
-        warn(.durability, report: .unverified(node: node, "\(cost): \(reason)"), into: &batch)
+        warnings.reportOnce(.durability, report: .unverified(node: node, "\(cost): \(reason)"), into: &batch)
     }
 
     private mutating func beginQuarantine(after before: DataLossTracker, into batch: inout Batch) {
@@ -156,7 +156,7 @@ struct NodeTrust: Sendable {
         // Warn about an unreadable clock only if the error is permanent (denied or invalid). Other errors may be
         // temporary: a failing server can briefly reject every command.
         if case .failed(let error) = answer, error.kind == .denied || error.kind == .invalid {
-            warn(.clock, report: .unverified(node: node, error.text), into: &batch)
+            warnings.reportOnce(.clock, report: .unverified(node: node, error.text), into: &batch)
         }
         clock.answeredAt = batch.now
         guard case .clock(let wall) = answer else { return nil }
@@ -183,17 +183,8 @@ struct NodeTrust: Sendable {
     mutating func recordWriteError(_ text: String, isDenied: Bool, into batch: inout Batch) {
         lossTracker.isMarkerDenied = isDenied
         lossTracker.writeError = isDenied ? nil : text
-        warn(
+        warnings.reportOnce(
             .serverInfo, report: .unverified(node: node, "cannot store the key \(DataLossMarker.name) (\(text))"),
             into: &batch)
-    }
-
-    /// The warnings that are reported only once for each node.
-    enum Warning {
-        case serverInfo, clock, eviction, durability, notifications, leader
-    }
-
-    mutating func warn(_ warning: Warning, report: Report, into batch: inout Batch) {
-        if warnings.insert(warning).inserted { batch.report(report) }
     }
 }
