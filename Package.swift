@@ -53,7 +53,7 @@ let library: [Target] = [
     .target(name: "RedlockJobs", dependencies: ["RedlockCore", "RedlockJSON"]),
     // The public API, and the driver of the core.
     .target(name: "Redlock", dependencies: base + ["RedlockJobs", "RedlockRedis", "RedlockSettings", sql, etcd]),
-    .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockJobs", "RedlockRedis", sql]),
+    .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockJobs", "RedlockRedis", sql, etcd]),
     // What a node does with a command, for nodes in memory and for the simulator.
     .target(name: "RedlockNodeModel", dependencies: ["RedlockCore"]),
     .target(name: "RedlockTesting", dependencies: base + ["Redlock", "RedlockNodeModel"]),
@@ -85,7 +85,7 @@ let command: [Target] = [
         name: "RedlockCLI",
         dependencies: base + [
             "CRedlockProcess", "Redlock", "RedlockAdmin", "RedlockCommandSupport", "RedlockHost", "RedlockJobs",
-            "RedlockJSON", "RedlockRedis", "RedlockSettings", sql, etcd,
+            "RedlockJSON", "RedlockRedis", "RedlockSettings",
         ]),
     .executableTarget(name: "RedlockMain", dependencies: ["RedlockCLI"]),
 ]
@@ -144,7 +144,7 @@ let tests: [Target] = [
         exclude: ["empty.conf"]),
     .testTarget(
         name: "RedlockCoreTests",
-        dependencies: ["RedlockAdmin", "RedlockHost", "RedlockSimulation", "RedlockTestSupport"],
+        dependencies: ["RedlockAdmin", "RedlockNodeModel", "RedlockTestSupport"],
         path: "Tests/Core"),
     .testTarget(
         name: "RedlockAPITests", dependencies: ["RedlockAdmin", "RedlockTestSupport", "RedlockTesting"],
@@ -221,6 +221,18 @@ if isLinux {
 
 for target in package.targets where !target.name.hasPrefix("C") && target.swiftSettings == nil {
     target.swiftSettings = strict
+}
+
+// `swift test --filter` compiles every target, whatever it runs. So the Makefile names a tier.
+switch Context.environment["REDLOCK_TEST_TIER"] {
+case "serverless":
+    let names = ["RedlockAPITests", "RedlockCoreTests", "RedlockTestSupport"]
+    package.targets = library + tests.filter { names.contains($0.name) }
+    package.products.removeAll { !$0.name.hasPrefix("Redlock") }
+case "traits":
+    // No package trait changes what these tests do.
+    package.targets.removeAll { $0.name == "RedlockCoreTests" || $0.name.hasSuffix("ConsumerTests") }
+default: break
 }
 
 // `redlock-sim mutants` builds with changed copies of the core, the jobs and the node model.

@@ -4,10 +4,6 @@ package import RedlockIO
 internal import RedlockPlatform
 internal import RedlockRedis
 
-#if PostgreSQL || MySQL
-internal import RedlockSQL
-#endif
-
 /// Prepares nodes for their clients, for `redlock init` and `initializeNodes(neverUsed:)`.
 ///
 /// An empty node may be new, or may have lost its data, and a start script cannot tell. The rule: *do to each node what
@@ -40,13 +36,14 @@ package struct Initialization: Sendable {
 
     package init(_ addresses: [NodeAddress], lists: [NodeSet], configuration: Redlock.Configuration) {
         self.addresses = addresses
-        keySpaces = Partition.all(configuration.partitions).map {
-            KeySpace(prefix: configuration.keyPrefixBytes, partition: $0)
-        }
+        keySpaces = configuration.keySpaces
         policy = Policy(configuration.settings, stores: addresses.map(\.store.capabilities), lists: lists)
         usable = NodeSet(first: addresses.count)
         quarantines = addresses.map { _ in nil }
     }
+
+    /// Returns the SQL that creates the node's table; nil for a store that needs none.
+    package static func tableDefinition(for address: NodeAddress) -> String? { address.admin.tableDefinition }
 
     /// Whether a quorum of the nodes grants locks.
     package var isReady: Bool { policy.quorum.isMet(by: usable) }
@@ -148,20 +145,11 @@ extension Initialization {
 
     /// Creates, migrates or repairs the lock table on each SQL node. Other nodes need no table.
     private mutating func makeTables() {
-        #if PostgreSQL || MySQL
-        for node in usable where SQLTable.statements(for: addresses[node]) != nil {
-            guard let outcome = attempt(on: node, { try SQLTable.make(at: $0) }) else { continue }
-            hasOldTable = hasOldTable || outcome == .migrated || outcome == .repaired
-            let state =
-                switch outcome {
-                case .made: "was created"
-                case .found: "already exists"
-                case .migrated: "was migrated to the current format, with all its rows"
-                case .repaired: "had been emptied and was repaired; records of finished runs are lost"
-                }
-            notes.append("\(addresses[node]): the table redlock \(state)")
+        for node in usable {
+            guard case let table?? = attempt(on: node, { try $0.admin.prepareTable() }) else { continue }
+            hasOldTable = hasOldTable || table.wasUsed
+            notes.append("\(addresses[node]): the table redlock \(table.note)")
         }
-        #endif
     }
 
     /// Declares the nodes empty if all look new. Returns whether they now have no quarantine, which used nodes may not

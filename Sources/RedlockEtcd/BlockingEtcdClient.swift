@@ -59,15 +59,14 @@ final class BlockingEtcdClient: @unchecked Sendable {
     /// quadratic time. So the pages grow with the number of keys.
     ///
     /// - Returns: Whether `receive` accepted all pages.
-    @discardableResult
     func scan(
-        prefix: [UInt8], keysOnly: Bool, receive: ([EtcdPair]) throws(EtcdFailure) -> Bool
+        prefix: [UInt8], receive: ([EtcdPair]) throws(EtcdFailure) -> Bool
     ) throws(EtcdFailure) -> Bool {
         var start = prefix
         let end = EtcdKeys.end(of: prefix)
         var limit = Self.pageKeys.lowerBound
         while true {
-            let request = EtcdRequest.range(start, to: end, limit: limit, keysOnly: keysOnly)
+            let request = EtcdRequest.range(start, to: end, limit: limit, keysOnly: true)
             let page = try ask("/v3/kv/range", request: request).value
             let pairs = page.elements(of: "kvs").compactMap { EtcdPair($0) }
             guard try receive(pairs) else { return false }

@@ -12,7 +12,7 @@ package enum EtcdScan {
             defer { client.end() }
             _ = try client.open()
             for folder in [EtcdKeys.locks, EtcdKeys.value([])] {
-                let wantsMore = try client.scan(prefix: folder + prefix, keysOnly: true) { pairs in
+                let wantsMore = try client.scan(prefix: folder + prefix) { pairs in
                     receive(pairs.map { Array($0.key.dropFirst(folder.count)) })
                 }
                 guard wantsMore else { break }

@@ -1,13 +1,15 @@
 import Redlock
+import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
-import RedlockRedis
 import RedlockText
 
 /// The arguments of `redlock doctor`.
 struct DoctorArguments: Sendable {
     let examination: Examination
+    /// The old and the new node list while nodes are being replaced; see ``Quorum/init(nodes:lists:)``.
+    let lists: [NodeSet]
     let expected: Expectations
     let asJSON: Bool
 
@@ -22,7 +24,7 @@ struct DoctorArguments: Sendable {
             .init("json", help: "print the result as a JSON object"),
         ] + ClientOptions.options
 
-    init(_ arguments: Arguments) throws(UsageError) {
+    init(_ arguments: Arguments) throws {
         _ = try arguments.words(atMost: 0)
         let clients = try NodeOptions.configuration(arguments)
         // Ignore an invalid node list here and report it later, so that errors in the other options are reported first.
@@ -40,17 +42,8 @@ struct DoctorArguments: Sendable {
         expected.key = key.description
         self.expected = expected
         asJSON = arguments.has("json")
-        let list = try NodeOptions.list(arguments)
-        let keySpaces = try NodeOptions.keySpaces(arguments)
-        do {
-            examination = try Examination(
-                list.urls, replacing: list.oldURLs, tls: clients.tls.settings, key: key.bytes, keySpaces: keySpaces,
-                timeout: expected.timeout,
-                makeTransport: {
-                    TransportFactory.make(to: $0, loop: $1, identity: .anonymous, isReadOnlyClient: true)
-                })
-        } catch {
-            throw UsageError("\(error)")
-        }
+        let nodes = try NodeOptions.nodes(arguments)
+        lists = nodes.lists
+        examination = Examination(nodes, configuration: clients, key: key.bytes, timeout: expected.timeout)
     }
 }

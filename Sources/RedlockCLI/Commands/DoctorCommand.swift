@@ -1,3 +1,4 @@
+import RedlockAdmin
 import RedlockCommandSupport
 
 /// `redlock doctor`: reports the state of the nodes, the risks, and suggested fixes.
@@ -14,9 +15,8 @@ enum DoctorCommand {
 
     @MainThread
     private static func run(_ command: DoctorArguments) async throws -> Int32 {
-        let examination = command.examination
-        let reports = try await examination.run(command.expected)
-        let diagnosis = Diagnosis(reports, command.expected, lists: examination.lists)
+        let reports = try await command.examination.run()
+        let diagnosis = Diagnosis(reports, command.expected, lists: command.lists)
         Console.say(command.asJSON ? diagnosis.json : diagnosis.text)
         return diagnosis.exitCode
     }

@@ -2,10 +2,6 @@ import RedlockAdmin
 import RedlockCommandSupport
 import RedlockIO
 
-#if PostgreSQL || MySQL
-import RedlockSQL
-#endif
-
 /// `redlock init`: prepares the nodes, and waits until they grant locks.
 enum InitCommand {
     static let subcommand = Subcommand(
@@ -45,13 +41,11 @@ enum InitCommand {
 
     /// Returns the SQL that creates the node's table, or a comment if the node needs none.
     private static func plan(for address: NodeAddress) -> String {
-        #if PostgreSQL || MySQL
-        if let statements = SQLTable.statements(for: address) {
+        if let statements = Initialization.tableDefinition(for: address) {
             return
                 "-- \(address.databaseDescription), \(address.store.name), if it has no table; init migrates an older one\n"
                 + statements
         }
-        #endif
         return "-- \(address): \(address.store.name) needs no table"
     }
 }

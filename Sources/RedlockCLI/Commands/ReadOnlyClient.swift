@@ -3,7 +3,6 @@ import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
-import RedlockRedis
 
 /// The client for subcommands that inspect locks but never acquire one.
 struct ReadOnlyClient {
@@ -23,14 +22,12 @@ struct ReadOnlyClient {
 
     let redlock: Redlock
     let nodes: NodeLists
-    private let keySpaces: [KeySpace]
 
     private init(_ arguments: Arguments) throws {
         let timeout = try arguments.time("node-timeout", Self.timeoutLimits) ?? .seconds(3)
         var configuration = try NodeOptions.configuration(arguments)
         configuration.nodeTimeout = timeout
         configuration.connectTimeout = timeout
-        keySpaces = try NodeOptions.keySpaces(arguments)
         configuration.isReadOnly = true
         // Stay anonymous, so that keys copied by `carry-over` do not name this process as their holder.
         configuration.holder = .anonymous
@@ -60,10 +57,9 @@ struct ReadOnlyClient {
         async throws
         -> KeySearch.Report
     {
-        var search = KeySearch(
-            keySpaces, prefix: prefix, limit: limit,
-            stepTimeout: Nanoseconds(redlock.configuration.nodeTimeout), timeLimit: Nanoseconds(time))
-        search.selection = selection
+        let search = KeySearch(
+            for: selection, prefix: prefix, limit: limit, configuration: redlock.configuration,
+            timeLimit: Nanoseconds(time))
         return try await search.run(on: nodes.addresses)
     }
 

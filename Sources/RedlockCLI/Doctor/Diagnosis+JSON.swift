@@ -1,3 +1,4 @@
+import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO

@@ -1,4 +1,5 @@
 import Redlock
+import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO

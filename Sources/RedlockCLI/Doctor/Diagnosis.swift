@@ -1,3 +1,4 @@
+import RedlockAdmin
 import RedlockCore
 
 /// The result of `redlock doctor`: the report on each node, the findings, and whether the nodes can make a quorum.

@@ -1,4 +1,5 @@
 import Redlock
+import RedlockAdmin
 import RedlockCore
 
 extension NodeFindings {

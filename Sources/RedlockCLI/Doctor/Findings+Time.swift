@@ -1,3 +1,4 @@
+import RedlockAdmin
 import RedlockCore
 
 extension NodeFindings {

@@ -2,7 +2,6 @@ import Redlock
 import RedlockCommandSupport
 import RedlockIO
 import RedlockPlatform
-import RedlockRedis
 import RedlockSettings
 
 /// Reads a subcommand's node list and connection settings from options or from the environment.
@@ -36,15 +35,6 @@ enum NodeOptions {
         configuration.logsWarnings = false
         do { try configuration.apply { arguments.setting($0.rawValue) } } catch { throw UsageError(error.description) }
         return configuration
-    }
-
-    /// Returns the layout of the Redis key names (prefix and cluster hash tag) for each partition, as set by
-    /// `--key-prefix` and `--partitions`.
-    static func keySpaces(_ arguments: Arguments) throws(UsageError) -> [KeySpace] {
-        let configuration = try configuration(arguments)
-        return Partition.all(configuration.partitions).map {
-            KeySpace(prefix: configuration.keyPrefixBytes, partition: $0)
-        }
     }
 
     static func list(_ arguments: Arguments) throws(UsageError) -> Redlock.NodeList {

@@ -191,7 +191,8 @@ extension Node {
         let forReplacement = trust.primaryCheck.due(from: replaceableFrom(policy), policy: policy)
         guard trust.needsPrimaryCheck(policy) else { return forReplacement }
         let forConfirmationOrSilence = trust.primaryCheck.due(
-            overdueAt: replyOverdueAt(isHolding: isHolding, policy: policy), openDial: dialer.latestStart, policy: policy)
+            overdueAt: replyOverdueAt(isHolding: isHolding, policy: policy), openDial: dialer.latestStart,
+            policy: policy)
         return min(forReplacement, forConfirmationOrSilence)
     }
 

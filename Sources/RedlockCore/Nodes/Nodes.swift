@@ -309,7 +309,8 @@ extension Nodes {
 
     mutating func handlePush(_ push: Push, of node: Int, on id: ConnectionID, into batch: inout Batch) {
         guard let reason = nodes[node].listener.handlePush(push, on: id, into: &batch) else { return }
-        nodes[node].trust.warnings.reportOnce(.notifications, report: .notificationsDenied(node: node, reason: reason), into: &batch)
+        nodes[node].trust.warnings.reportOnce(
+            .notifications, report: .notificationsDenied(node: node, reason: reason), into: &batch)
     }
 
     /// Opens a subscription connection if one is needed and the node's command connection is open.

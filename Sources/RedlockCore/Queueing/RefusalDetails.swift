@@ -105,7 +105,8 @@ extension RefusalDetails {
         return planRetry(behindHolderOf: attempt, within: delay, mayStandBy: mayStandBy && !polls, at: &context)
     }
 
-    private static func retry(afterOutageOf attempt: Attempt, random: UInt64, at context: borrowing Context) -> Instant {
+    private static func retry(afterOutageOf attempt: Attempt, random: UInt64, at context: borrowing Context) -> Instant
+    {
         let now = context.now
         // Retries during a quarantine cannot succeed, and would only add load.
         let ends = attempt.tally.failed.compactMap { attempt.tally[$0].quarantine?.until }

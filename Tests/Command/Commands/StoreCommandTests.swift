@@ -158,3 +158,4 @@ struct StoreNumberTests {
     }
     #endif
 }
+#endif

@@ -1,6 +1,7 @@
 import RedlockCore
 import RedlockRedis
 
+@testable import RedlockAdmin
 @testable import RedlockCLI
 
 /// A healthy server's answers. Each test changes the ones that it is about.

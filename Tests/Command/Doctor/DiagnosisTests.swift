@@ -4,6 +4,7 @@ import RedlockRedis
 import RedlockTestSupport
 import Testing
 
+@testable import RedlockAdmin
 @testable import RedlockCLI
 
 @Suite("Findings about a set of nodes", .throttled(.servers))

@@ -6,6 +6,7 @@ import RedlockServers
 import RedlockTestSupport
 import Testing
 
+@testable import RedlockAdmin
 @testable import RedlockCLI
 @testable import RedlockIntegrationSupport
 

@@ -3,6 +3,7 @@ import RedlockRedis
 import RedlockTestSupport
 import Testing
 
+@testable import RedlockAdmin
 @testable import RedlockCLI
 
 @Suite("Findings about one node", .throttled(.servers))

@@ -2,6 +2,7 @@ import RedlockCore
 import RedlockTestSupport
 import Testing
 
+@testable import RedlockAdmin
 @testable import RedlockCLI
 
 @Suite("The doctor on managed services", .throttled(.computation))

@@ -1,4 +1,3 @@
-import RedlockSimulation
 import RedlockTestSupport
 import Testing
 

@@ -1,4 +1,3 @@
-import RedlockSimulation
 import Testing
 
 @testable import RedlockCore

@@ -171,7 +171,9 @@ struct SQLIdentityTests {
         #expect(try await Redlock.firstAnswer(of: primary.url, quarantine: .seconds(1)) == "granted")
         let replica = try await primary.standby()
         #expect(try await Redlock.firstAnswer(of: replica.url).contains("the server is a replica"))
-        #expect(try await Programs.run([Programs.redlock, "list", "--node", replica.url]).lines.joined().contains("is a replica"))
+        #expect(
+            try await Programs.run([Programs.redlock, "list", "--node", replica.url]).lines.joined().contains(
+                "is a replica"))
         primary.kill()
         try replica.administrate("SET GLOBAL read_only = 0")
         #expect(try await Redlock.firstAnswer(of: replica.url, quarantine: .seconds(5)).contains(replaced))

@@ -1,5 +1,4 @@
 import RedlockNodeModel
-import RedlockSimulation
 import RedlockTestSupport
 import Testing
 

@@ -1,5 +1,5 @@
-import RedlockIO
-import RedlockRedis
+internal import RedlockIO
+internal import RedlockRedis
 
 /// Queries a server directly, without a lock client. Every call blocks the calling thread.
 enum Probe {

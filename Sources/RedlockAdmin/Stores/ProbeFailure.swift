@@ -1,8 +1,8 @@
-import RedlockCore
-import RedlockRedis
+package import RedlockCore
+package import RedlockRedis
 
 /// The reason why a node could not be queried.
-enum ProbeFailure: Error, Hashable, Sendable {
+package enum ProbeFailure: Error, Hashable, Sendable {
     case connection(BlockingConnection.Failure)
     /// The host name lookup did not finish before the deadline.
     case lookUpTimedOut
@@ -26,7 +26,7 @@ extension ProbeFailure {
     /// Returns what went wrong, as text for the user.
     ///
     /// - Parameter timeout: The time that the node had to answer.
-    func message(timeout: Nanoseconds) -> String {
+    package func message(timeout: Nanoseconds) -> String {
         switch self {
         case .connection(.name(let text)): "the host name cannot be resolved (\(text))"
         case .lookUpTimedOut: "the host name lookup timed out after \(timeout.text)"

@@ -1,9 +1,9 @@
-import RedlockCore
-import RedlockIO
-import RedlockPlatform
-import RedlockRedis
+internal import RedlockCore
+internal import RedlockIO
+internal import RedlockPlatform
+internal import RedlockRedis
 
-// Sends the doctor's commands to one Redis node and collects the replies. `NodeFindings` evaluates the results.
+// Sends the doctor's commands to one Redis node and collects the replies. The command evaluates the results.
 
 extension Probe {
     /// The number of clock readings. The offset is computed from the reading with the shortest round trip.

@@ -1,11 +1,9 @@
-import RedlockCore
-import RedlockIO
-import RedlockPlatform
-import RedlockRedis
-import RedlockText
-
-/// Creates the transport for nodes of any store.
-typealias TransportMaker = @Sendable ([NodeAddress], EventLoop) -> any Transport
+internal import Redlock
+internal import RedlockCore
+internal import RedlockIO
+internal import RedlockPlatform
+internal import RedlockRedis
+internal import RedlockText
 
 /// A node's handshake and clock readings, collected through the same transport that clients use.
 struct StoreAnswers: Sendable {
@@ -18,10 +16,10 @@ struct StoreAnswers: Sendable {
 
 extension Probe {
     /// Connects to a node of any store, and collects its handshake and clock readings. Blocks the calling thread.
-    static func ask(
-        _ address: NodeAddress, by makeTransport: TransportMaker, until deadline: Int64
-    ) throws(ProbeFailure) -> StoreAnswers {
-        let transport = try startTransport { makeTransport([address], $0) }
+    static func greet(_ address: NodeAddress, until deadline: Int64) throws(ProbeFailure) -> StoreAnswers {
+        let transport = try startTransport {
+            TransportFactory.make(to: [address], loop: $0, identity: .anonymous, isReadOnlyClient: true)
+        }
         defer { transport.end() }
         var answers = StoreAnswers(
             store: address.store, handshake: .unfit(""), answeredAt: now, clock: [])
@@ -48,8 +46,7 @@ extension Probe {
 
     /// Finds out which of a node's servers accept writes, and returns one address for each. Skips the check and returns
     /// an empty array if the node's hosts resolve to only one address.
-    static func primaries(of address: NodeAddress, by makeTransport: TransportMaker, until deadline: Int64) -> [String]
-    {
+    static func primaries(of address: NodeAddress, until deadline: Int64) -> [String] {
         let servers = address.members.flatMap { member -> [NodeAddress] in
             guard case .tcp(let host, let port) = member else { return [address.server(member)] }
             let found = (try? SocketAddress.resolve(host: host, port: port, numeric: false).get()) ?? []
@@ -60,7 +57,7 @@ extension Probe {
         return servers.compactMap { server in
             // Limit the time for each address, so that a hung server leaves time for the others.
             let end = min(BootClock.nanoseconds + addressLimit, (BootClock.nanoseconds + deadline) / 2)
-            let name = try? ask(server, by: makeTransport, until: end).handshake.primary.get().name
+            let name = try? greet(server, until: end).handshake.primary.get().name
             return name.flatMap { seen.insert($0).inserted ? server.endpoint.description : nil }
         }
     }
@@ -94,27 +91,5 @@ extension ServerReport {
         runID = serverInfo.name?.excerpt()
         remarks = serverInfo.remarks
         isReplica = serverInfo.isReplica
-    }
-}
-
-extension NodeFindings {
-    /// The findings about a SQL or etcd node.
-    static func store(_ server: ServerReport, expected: Expectations) -> [Finding] {
-        var findings: [Finding] = []
-        if server.isReplica == true {
-            findings.append(
-                Finding(
-                    .problem, code: .replica, seen: "the server is a replica",
-                    risk: "It is read-only, so its vote does not count.",
-                    change: "Connect to the primary instead.",
-                    costsVote: true))
-        }
-        findings += server.remarks.map {
-            Finding(
-                $0.costsVote ? .problem : .warning, code: .storeRemark, seen: $0.seen, risk: $0.risk, change: $0.change,
-                costsVote: $0.costsVote)
-        }
-        return findings + failovers(server) + quarantine(server, expected: expected) + speed(server, expected: expected)
-            + clock(server)
     }
 }

@@ -1,4 +1,4 @@
-import RedlockRedis
+internal import RedlockRedis
 
 /// Iterates over the keys of one Redis server with `SCAN`.
 struct KeyScan {

@@ -1,5 +1,5 @@
-import RedlockCore
-import RedlockRedis
+internal import RedlockCore
+internal import RedlockRedis
 
 // Parses a node's replies into a `ServerReport`. The only judgement made here is whether the node can vote, which is
 // decided exactly as in a client.
@@ -110,7 +110,7 @@ extension ServerReport.Version {
         numbers = text.split(separator: ".").prefix(4).map { Int($0.prefix { $0.isNumber }) ?? 0 }
     }
 
-    var text: String {
+    package var text: String {
         numbers.isEmpty ? product : product + " " + numbers.map(String.init).joined(separator: ".")
     }
 }

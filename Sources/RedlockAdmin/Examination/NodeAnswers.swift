@@ -1,5 +1,5 @@
-import RedlockCore
-import RedlockRedis
+internal import RedlockCore
+internal import RedlockRedis
 
 /// The raw replies of a Redis node to the doctor's commands.
 struct NodeAnswers: Sendable {

@@ -1,20 +1,20 @@
-import RedlockCore
-import RedlockIO
-import RedlockRedis
+package import RedlockCore
+internal import RedlockIO
+internal import RedlockRedis
 
 /// The servers behind a node that is a set of Sentinels or a cluster.
-struct TopologyReport: Sendable {
+package struct TopologyReport: Sendable {
     /// Each partition's primary, and the hash tag that the client prepends to that partition's keys.
-    var primaries: [(server: String, tag: String)] = []
+    package var primaries: [(server: String, tag: String)] = []
     /// The number of shards in the cluster; nil for Sentinels.
-    var shards: Int?
+    package var shards: Int?
     /// The time for which the primary must be unresponsive before a failover begins; nil if the user may not read the
     /// setting.
-    var detectionTime: Nanoseconds?
+    package var detectionTime: Nanoseconds?
     /// The indices of the partitions that have no reachable primary.
-    var missing: [Int] = []
+    package var missing: [Int] = []
     /// The number of Sentinels in the URL that the other Sentinels cannot reach.
-    var silentSentinels = 0
+    package var silentSentinels = 0
 
     init() {}
 

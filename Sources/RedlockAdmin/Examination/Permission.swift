@@ -1,10 +1,10 @@
-import RedlockCore
-import RedlockRedis
+internal import RedlockCore
+internal import RedlockRedis
 
 /// An ACL permission that a lock client needs on a node. docs/operations/checklist.md has the same list as a line of an
 /// ACL file; a test compares the two.
-struct Permission: Hashable, Sendable {
-    enum Need: Hashable, Sendable {
+package struct Permission: Hashable, Sendable {
+    package enum Need: Hashable, Sendable {
         /// Without the permission, the node cannot vote.
         case vote
         /// Without the permission, locks work with restrictions.
@@ -14,12 +14,12 @@ struct Permission: Hashable, Sendable {
     }
 
     /// The ACL rule that grants the permission, such as `+set`.
-    let rule: String
-    let need: Need
+    package let rule: String
+    package let need: Need
     /// The purpose of the permission, as a phrase that completes "this user is not allowed to …".
-    let use: String
+    package let use: String
     /// The consequence if the permission is missing.
-    let loss: String
+    package let loss: String
     /// The command that tests the permission. The command changes nothing, provided that its key does not exist.
     let trial: [String]
 
@@ -28,7 +28,7 @@ struct Permission: Hashable, Sendable {
     private static let channel = "CHANNEL"
 
     /// All permissions except `+select`. Only a URL with a database needs `+select`, and connecting already tests it.
-    static let all = [
+    package static let all = [
         Permission(
             "+ping", need: .optional, use: "ping the node", loss: "Each connection adds an entry to ACL LOG.",
             trial: ["PING"]),
@@ -86,7 +86,7 @@ struct Permission: Hashable, Sendable {
         "Each denied command counts as a failed vote."
     private static let oneByOne =
         "Batch scripts read keys one at a time, which is slower, and each script adds an entry to ACL LOG."
-    static let unorderedWaiters =
+    package static let unorderedWaiters =
         "A release does not wake waiting clients. They poll, and get the lock in no particular order, so one of them can starve."
 
     private init(_ rule: String, need: Need, use: String, loss: String, trial: [String]) {
@@ -110,7 +110,7 @@ struct Permission: Hashable, Sendable {
 }
 
 /// The result of testing one permission on a node.
-enum PermissionVerdict: Hashable, Sendable {
+package enum PermissionVerdict: Hashable, Sendable {
     case granted
     /// The user may not run the command.
     case missing

@@ -1,6 +1,6 @@
-import RedlockCore
-import RedlockIO
-import RedlockRedis
+internal import RedlockCore
+internal import RedlockIO
+internal import RedlockRedis
 
 /// The Redis server that stores a node's keys. On a cluster, the locks are divided into partitions, and each partition
 /// has its own location.

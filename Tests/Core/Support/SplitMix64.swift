@@ -1,0 +1,1 @@
+../../../Simulation/Library/Simulation/SplitMix64.swift
