@@ -209,7 +209,8 @@ extension Redlock {
     ///     ``Configuration/ttl``, 30 s.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. This is not a
     ///     limit for the whole call. With zero or less, the call does not wait for a holder. If competing clients split
-    ///     the votes so that none has a quorum, the call retries even after this time, at most ten times and for 5 s.
+    ///     the votes so that none has a quorum, the call retries even after this time, at most ten times and for 5 s
+    ///     (on SQL and etcd, 13 s).
     ///   - reentrant: Whether the call may be nested in the body of another call for this lock. If true, `body` runs
     ///     immediately under the outer lease, which must satisfy `kind`; a minimum hold is rejected. If false, the
     ///     default, the function throws `alreadyHeld`. Other tasks wait for the lock, even if they were started in that

@@ -11,8 +11,9 @@ extension Redlock {
     ///
     /// The client needs read permission. On Redis it also needs permission for `INFO`, unless the quarantine is off.
     ///
-    /// Once connected, the call takes one round trip to the slowest node, up to the node timeout. A node that does not
-    /// answer is reported as a ``LockStatus/Node`` with a failure.
+    /// Once connected, the call takes one round trip to the slowest node. It waits up to 3 s for a quorum by default,
+    /// and then at most one node timeout for the other nodes. A node that does not answer is reported as a
+    /// ``LockStatus/Node`` with a failure.
     ///
     /// ```swift
     /// print(try await redlock.status(of: "invoice:42"))
@@ -55,7 +56,7 @@ extension Redlock {
     ///
     /// The key is deleted only on nodes where it still has this owner ID, so a later holder is never affected. Waiting
     /// clients are woken. **The holder notices only at its next renewal**, up to 5 s later, and may overlap with the
-    /// next holder until then. Without automatic renewal, the holder notices only when it extends or releases the
+    /// next holder until then. Without automatic renewal, the holder may not notice until it extends or releases the
     /// lease.
     ///
     /// This method can also remove one reader or permit holder, or end a minimum hold.

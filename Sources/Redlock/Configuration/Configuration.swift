@@ -64,19 +64,21 @@ extension Redlock {
         /// The timeout covers one round trip. If the node list has a SQL server, a command may take three times as
         /// long, because it waits for the transaction in progress. With etcd it may take four times as long.
         ///
-        /// The *silence timeout* is ten times this timeout, and at least 30 s. If a node leaves a command unanswered
-        /// for that long, the client closes the connection and reconnects. The old connection is closed sooner if the
-        /// node answers on a new connection.
+        /// The *silence timeout* is the longest of 30 s, ten times this timeout, and the ``connectTimeout``. If a node
+        /// leaves a command unanswered for that long, the client closes the connection and reconnects. The old
+        /// connection is closed sooner if the node answers on a new connection.
         public var nodeTimeout = Duration(Settings.standard.nodeTimeout)
 
         /// The time allowed for connecting and authenticating. After this time, another connection attempt starts in
-        /// parallel. Default 2 s; 1 ms to 1 minute. On SQL and etcd, an attempt times out only after 10 s, and the
-        /// first attempt of a process runs alone.
+        /// parallel. Default 2 s; 1 ms to 1 minute.
+        ///
+        /// On SQL and etcd, an attempt times out only after 10 s, and the first attempt of a process runs alone.
         ///
         /// A new client's requests wait for its first connection attempt; the ``nodeTimeout`` starts after that.
         ///
-        /// During an outage, `waitingUpTo` is extended by up to the time for one connection attempt and one late
-        /// reply: 5 s by default on Redis. Once the outage has lasted twice that long, requests get no extra time.
+        /// During an outage, `waitingUpTo` is extended by up to the time for one connection attempt and one late reply:
+        /// 5 s by default, and 13 s on SQL and etcd. Once the outage has lasted for two connect timeouts and two late
+        /// replies, 10 s by default on every store, requests get no extra time.
         ///
         /// Keep this timeout below the ``quarantine``. After a failover, a holder must restore its key on the new
         /// primary within the quarantine, and cannot do so while a connection attempt hangs.
@@ -108,9 +110,10 @@ extension Redlock {
         package var maximumAttempts: Int?
 
         /// The time that a holder gets to stop its work. A lease that was not renewed is reported as lost this long
-        /// before it expires. Default nil: a tenth of the TTL. The range is 0 to half of the TTL, and a longer margin
-        /// is capped. If ``maximumHold`` or the time that the ``quarantine`` covers is shorter than the TTL, these
-        /// fractions apply to that time instead.
+        /// before it expires. Default nil: a tenth of the TTL. 0 to 24 hours, but capped at half of the TTL.
+        ///
+        /// If ``maximumHold`` or the time that the ``quarantine`` covers is shorter than the TTL, these fractions apply
+        /// to that time instead.
         public var lossMargin: Duration?
 
         /// The longest time that a lease may be held, renewals included; at least 10 ms. Default nil: no limit, so a
@@ -151,9 +154,11 @@ extension Redlock {
         /// Whether every exclusive lock gets a fencing token, as for `redlock run --fencing`.
         package var fencing = false
 
-        /// The label with which this client identifies itself on the nodes. Default ``Holder/process``: the host name,
-        /// process ID and start time are appended to the owner ID of each lock, and connections are named
-        /// (`CLIENT SETNAME`).
+        /// The label that identifies this client on the nodes. Default ``Holder/process``: the host name, process ID
+        /// and start time. `.process(adding:)` adds up to 40 bytes of printable ASCII, and `.anonymous` stores no
+        /// label.
+        ///
+        /// The label follows the owner ID in each lock, and names the connections (`CLIENT SETNAME`).
         ///
         /// `redlock status` prints this label, and anyone with read access to the nodes can see it. It is informational
         /// only: clients with different settings still exclude each other.

@@ -10,7 +10,7 @@ extension Redlock.Configuration {
         /// The host name, process ID and start time, such as `web-3 pid=4711 start=2026-02-03T04:05:06Z`.
         public static let process = Holder(isNamed: true, text: "")
 
-        /// The host and process followed by `text`, such as a job name: at most 40 bytes of printable ASCII.
+        /// The host and process followed by `text`, such as the name of a service: at most 40 bytes of printable ASCII.
         public static func process(adding text: String) -> Holder { Holder(isNamed: true, text: text) }
 
         /// No label. A key holds only the owner ID, and connections have no name.

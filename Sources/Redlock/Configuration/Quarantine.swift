@@ -5,14 +5,16 @@ extension Redlock.Configuration {
     public enum Quarantine: Hashable, Sendable {
         /// The default of 36 s, which covers the default TTL.
         case automatic
-        /// Another duration: 1 s to 25 hours.
+        /// Another duration: 1 s to 25 hours. Below 8 s, a lock can get two holders.
         ///
-        /// From 8 s up, every duration is safe. A shorter one shortens the pause, and also the outage that a holder
-        /// survives. Below 8 s, another client can acquire the lock of a holder that is paused or cut off while a node
-        /// loses its key.
+        /// From 8 s up, every duration is safe if all clients use it. A shorter one shortens the pause, and also the
+        /// outage that a holder survives. Below 8 s, another client can acquire the lock of a holder that is paused or
+        /// cut off while a node loses its key.
         case fixed(Duration)
-        /// No quarantine. A node that restarts without its data, or a promoted replica, can then grant locks that other
-        /// clients still hold. Use this setting only in tests.
+        /// No quarantine. Use this setting only in tests.
+        ///
+        /// A node that restarts without its data, or a promoted replica, can then grant locks that other clients still
+        /// hold.
         case off
     }
 

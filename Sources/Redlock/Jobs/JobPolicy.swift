@@ -5,23 +5,22 @@ extension Redlock {
         package static let delayLimits = Duration.milliseconds(1) ... .seconds(366 * 86_400)
         package static let timeLimits = Duration.seconds(1) ... .seconds(366 * 86_400)
 
-        /// The maximum number of attempts per run, across all processes: 1 to 1,000,000. An attempt that is cancelled
-        /// or shut down does not count.
+        /// The maximum number of attempts per run, across all processes: 1 to 1,000,000. Default nil: 7 for a scheduled
+        /// run, and no limit for a named run.
         ///
-        /// With nil, the default, the limit depends on the kind of run:
-        /// - A scheduled run gets seven attempts, like a Kubernetes Job. Retries stop when the next run is due.
-        /// - A named run has no limit, so that a failed task can run again after a fix is deployed.
+        /// An attempt that is cancelled or shut down does not count. Retries of a scheduled run also stop when the next
+        /// run is due. A named run has no limit by default, so that it can run again after a fix is deployed.
         public var attempts: Int?
         /// The delay after the first failure: 1 ms to 366 days. Default 10 s. It doubles with each further failure, up
-        /// to 6 minutes.
+        /// to 6 minutes. A value above that is not doubled.
         public var retryDelay: Duration
-        /// The maximum duration of an attempt: 1 s to 366 days; nil for no limit.
+        /// The maximum duration of an attempt: 1 s to 366 days. Default nil: no limit.
         ///
         /// After this time the body is cancelled, and the attempt has failed. The lock is renewed until the body has
         /// stopped, so that no other attempt runs concurrently. A body that ignores cancellation keeps the lock, unless
         /// ``Redlock/Configuration/maximumHold`` is set.
         public var timeLimit: Duration?
-        /// The maximum delay between a run's due time and its first attempt: 1 s to 366 days. With nil, the run may
+        /// The maximum delay between a run's due time and its first attempt: 1 s to 366 days. Default nil: the run may
         /// start until the next run is due.
         public var startingDeadline: Duration?
 

@@ -23,8 +23,8 @@ extension Redlock {
     /// process that starts late catches up in the same way, but a newly deployed job does not start runs that were due
     /// in the past.
     ///
-    /// **An error thrown by `body` does not end the schedule.** The error is stored in the job's record and reported as
-    /// the event ``Event/Kind/runFailed``, and one of the processes retries according to `policy`.
+    /// **An error thrown by `body` does not end the schedule.** One of the processes retries according to `policy`. The
+    /// job's record stores only the error's type, and the event ``Event/Kind/runFailed`` has its text.
     ///
     /// - Parameters:
     ///   - resource: The name of the job, and of its lock: at most 512 bytes with the key prefix.
@@ -33,8 +33,7 @@ extension Redlock {
     ///     ``Configuration/ttl``, 30 s.
     ///   - policy: The retry policy and time limits.
     ///   - isolation: The caller's actor. Keep the default.
-    ///   - body: The work, which must respond to cancellation. If it throws, the nodes store the error's type, and the
-    ///     event `runFailed` has its text.
+    ///   - body: The work, which must respond to cancellation.
     /// - Throws: `CancellationError`; or ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or
     ///   `invalidArgument`.
     public func runOnSchedule(

@@ -56,8 +56,8 @@ extension Redlock {
     /// ```
     ///
     /// If the calling task is cancelled or the client is shut down, `body` is cancelled, and the lock is released after
-    /// `body` has returned. A waiting process is notified of the release immediately, and becomes the leader after one
-    /// round trip, unless nodes are in quarantine.
+    /// `body` has returned. A waiting process is notified of the release and becomes the leader, unless nodes are in
+    /// quarantine. On MySQL and behind a pooler, it polls instead.
     ///
     /// The leader steps down in the same way when ``withWaitsEnding(when:isolation:_:)`` signals a graceful shutdown.
     ///

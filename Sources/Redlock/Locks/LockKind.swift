@@ -63,8 +63,8 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     ///
     /// An early release does not delete the keys. They expire when the minimum time is over.
     ///
-    /// Use this lock if several hosts start the same job at about the same time. In this example, the job runs once,
-    /// even if it takes only a second and one host starts minutes late:
+    /// Use this lock if several hosts start the same work at about the same time. In this example, the report runs
+    /// once, even if it takes only a second and one host starts minutes late:
     ///
     /// ```swift
     /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840)), waitingUpTo: .zero) { _ in
@@ -73,12 +73,13 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// ```
     ///
     /// The minimum applies once the caller has the lease, even if its work fails. Choose a minimum that is shorter than
-    /// the job's period: if the two are equal, the next run finds the lock still held.
+    /// the period of the work: if the two are equal, the next start finds the lock still held.
     ///
     /// The hold is stored before the caller gets the lease, so it lasts even if this process dies. If the nodes fail
-    /// just then, the next renewal stores it. It counts while any reachable node has it. In its last TTL, a
-    /// hold that only a minority has delays a request by up to 33 s beyond its `waitingUpTo`. With a TTL above the
-    /// default, it is ignored then.
+    /// just then, the next renewal stores it. The hold counts while any reachable node has it.
+    ///
+    /// If only a minority has a hold with less than one TTL left, a request waits for it, up to 33 s beyond its
+    /// `waitingUpTo`. A request with a TTL above the default ignores such a hold.
     ///
     /// - Parameter minimum: The minimum hold time, measured from acquisition: zero to 366 days.
     public static func exclusive(holdingAtLeast minimum: Duration) -> Self {
