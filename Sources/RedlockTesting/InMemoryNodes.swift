@@ -147,7 +147,7 @@ extension InMemoryNodes {
     /// Returns the number of `Redlock` instances that are subscribed to the key on at least one node, because their
     /// callers are waiting for a release.
     package func waiters(for key: some Redlock.ResourceConvertible) -> Int {
-        let channel = Channel.name(of: self.key(of: key))
+        let channel = Channel.Topic.turns.inMemoryChannel(of: self.key(of: key))
         return state.withLock { state in
             Set(
                 state.nodes.flatMap {
@@ -292,7 +292,7 @@ extension InMemoryNode {
 
     /// Returns the number of transports that are subscribed to the key's channel.
     package func subscribers(to key: Resource) -> Int {
-        let channel = Channel.name(of: nodes.key(of: key))
+        let channel = Channel.Topic.turns.inMemoryChannel(of: nodes.key(of: key))
         return read { $0.subscribers[channel]?.count { $0.transport != nil } ?? 0 }
     }
 

@@ -106,7 +106,7 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
     }
 
     func subscribe(_ isWanted: Bool, to key: [UInt8], topic: Channel.Topic, at node: Int) {
-        add(.subscribe(isWanted, channel: topic.channel(of: key)), node: node, kind: .subscriptions)
+        add(.subscribe(isWanted, channel: topic.inMemoryChannel(of: key)), node: node, kind: .subscriptions)
     }
 
     private func add(_ request: Request, node: Int, kind: Kind) {
@@ -219,7 +219,8 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
                 output.answers.append(command.verb == nil ? state.labelled(answer, key: key, node: node) : answer)
                 for (message, name) in published {
                     let listeners =
-                        state.nodes[node].subscribers[message.topic.channel(of: name)]?.compactMap(\.transport) ?? []
+                        state.nodes[node].subscribers[message.topic.inMemoryChannel(of: name)]?.compactMap(\.transport)
+                        ?? []
                     output.messages.append((message, name, listeners))
                 }
             case .subscribe(let isWanted, let channel):
@@ -278,7 +279,7 @@ final class InMemoryTransport: Transport, @unchecked Sendable {
 }
 
 extension Channel.Topic {
-    fileprivate func channel(of key: [UInt8]) -> [UInt8] { key + [self == .leader ? 1 : 0] }
+    func inMemoryChannel(of key: [UInt8]) -> [UInt8] { key + [self == .leader ? 1 : 0] }
 }
 
 extension InMemoryNodes.State {

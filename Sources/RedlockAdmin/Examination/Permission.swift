@@ -21,7 +21,7 @@ package struct Permission: Hashable, Sendable {
     /// The consequence if the permission is missing.
     package let loss: String
     /// The command that tests the permission. The command changes nothing, provided that its key does not exist.
-    let trial: [String]
+    package let trial: [String]
 
     /// Placeholders in ``trial``, which are replaced with the test key and with that key's channel.
     private static let key = "KEY"

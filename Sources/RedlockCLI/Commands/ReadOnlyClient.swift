@@ -34,9 +34,8 @@ struct ReadOnlyClient {
         // This client never acquires a lock, so it needs neither clock checks nor a quarantine.
         configuration.watchesClocks = false
         configuration.quarantine = .off
-        let list = try NodeOptions.list(arguments)
-        redlock = try Redlock(nodes: list, configuration: configuration)
-        nodes = try NodeLists(list.urls, replacing: list.oldURLs, tls: configuration.tls.settings)
+        redlock = try Redlock(nodes: try NodeOptions.list(arguments), configuration: configuration)
+        nodes = try NodeOptions.nodes(arguments)
     }
 
     /// Runs `body` with a new client, and then shuts the client down. An invalid resource name is thrown as a usage

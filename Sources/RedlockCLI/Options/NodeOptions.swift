@@ -2,6 +2,7 @@ import Redlock
 import RedlockCommandSupport
 import RedlockIO
 import RedlockPlatform
+import RedlockRedis
 import RedlockSettings
 
 /// Reads a subcommand's node list and connection settings from options or from the environment.
