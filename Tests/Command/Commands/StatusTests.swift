@@ -188,11 +188,11 @@ struct StatusTests {
         try await cluster.expect("\(status) r", exits: 1, saying: "'r' is overdue with its run", "never ran")
         // A named run neither stands for the scheduled one, nor hides it.
         try await cluster.expect("$RUN --once first r -- true; \(status) r", exits: 1)
-        #expect(try await cluster.expect("$RUN \(yearly) r -- true; \(status) r") == [])
+        #expect(try await cluster.expect("$RUN \(yearly) r -- true 2>/dev/null; \(status) r") == [])
+        try await cluster.expect("TZ=Asia/Tokyo $R status $LOOK --schedule @yearly r", exits: 64, saying: "--time-zone")
         #expect(try await cluster.expect("$RUN --once second r -- true; \(status) r") == [])
         try await cluster.expect("\(status) --json r", saying: #""next_due_unix":"#, #""done":true,"overdue":false"#)
         try await cluster.expect("$R status $LOOK --every 1m r", exits: 1, saying: "is overdue")
-        try await cluster.expect("TZ=Asia/Tokyo $R status $LOOK --schedule @yearly r", exits: 64, saying: "--time-zone")
         try await cluster.expect("\(status) --prefix r", exits: 64, saying: "--prefix")
         cluster.nodes[0].kill()
         try await cluster.expect("\(status) r", exits: 69)
