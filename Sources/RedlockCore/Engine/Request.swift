@@ -2,11 +2,14 @@
 package struct AcquireRequest: Hashable, Sendable {
     package var key: [UInt8]
     package var ttl: Nanoseconds
-    /// The latest instant at which an attempt normally begins. The exceptions are:
+    /// The latest instant at which an attempt normally begins. It starts as the caller's deadline:
     ///
-    /// - While nodes are unavailable, an ``OutageAllowance`` can extend the deadline.
-    /// - If the votes were split between clients, the request retries even after the deadline.
-    /// - An attempt that had to wait for overloaded nodes can begin late.
+    /// | While | The deadline |
+    /// | --- | --- |
+    /// | nodes are unavailable | is moved by an ``OutageAllowance``, or by an ``Adoption`` in a quarantine |
+    /// | the ``Backlog`` is too long for a new request | is moved to the present |
+    /// | the votes are split between clients | stays, but the request retries after it |
+    /// | an attempt waits for overloaded nodes | stays, but that attempt can begin late |
     package var deadline: Instant
     package var mode: Mode
     /// Whether the deadline is extended until a quarantine ends, as for a job; see ``OutageAllowance``.
