@@ -49,7 +49,7 @@ define help_text
 Usual targets:
   make demo             watch two clients compete for a lock while five servers are killed and restarted
   make test             install what is missing, and run the usual tests
-  make check            lint, and run the tests that need no server
+  make check            lint what has changed, and run the tests that need no server
   make redlock          build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd chooses other traits
   make redlock-sim      build the simulator
   make install          install the programs that have been built, below PREFIX (/usr/local)
@@ -103,9 +103,11 @@ budget: redlock-bench
 	@NEEDS=budget .ci/needs
 	@.ci/checks/budget $(built)-bench
 
-check: lint
+check: changed = $(shell git diff --name-only --diff-filter=d HEAD -- '*.swift'; git ls-files --others --exclude-standard '*.swift')
+check:
+	$(if $(changed),swift format lint --strict --parallel $(changed))
 	@.ci/needs
-	@.ci/test --filter RedlockCoreTests --filter RedlockAPITests $(SWIFT_FLAGS)
+	@REDLOCK_TEST_TIER=serverless .ci/test $(SWIFT_FLAGS)
 
 test:
 	@.ci/needs
@@ -121,7 +123,7 @@ test-portable:
 
 # Only builds what `make test-traits` runs, so that CI can compile it beside the optimised build.
 build-trait-tests:
-	@swift build --build-tests --quiet $(TESTED) $(SWIFT_FLAGS)
+	@REDLOCK_TEST_TIER=traits swift build --build-tests --quiet $(TESTED) $(SWIFT_FLAGS)
 
 # The builds without any package trait and with all of them. The second runs only the tests that depend on a trait.
 selection = --filter '$(shell .ci/checks/trait-tests)'
@@ -129,7 +131,7 @@ slow = $(REDLOCK_TEST_SLOW)
 test-traits:
 	@.ci/step plain .ci/checks/plain $(SWIFT_FLAGS)
 	@NEEDS=traits .ci/needs
-	@REDLOCK_TEST_SLOW=$(slow) .ci/step stores .ci/test $(only_io) $(TESTED) $(SWIFT_FLAGS) $(selection)
+	@REDLOCK_TEST_TIER=traits REDLOCK_TEST_SLOW=$(slow) .ci/step stores .ci/test $(only_io) $(TESTED) $(SWIFT_FLAGS) $(selection)
 
 # What `make test-all` adds to `make test`. The tests that compute run apart, because with all seeds they would starve the servers.
 test-rest: slow = all
@@ -232,4 +234,4 @@ model:
 
 docs:
 	@NEEDS=traits .ci/needs
-	@.ci/pages/docc $(TESTED) $(SWIFT_FLAGS)
+	@REDLOCK_TEST_TIER=traits .ci/pages/docc $(TESTED) $(SWIFT_FLAGS)

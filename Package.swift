@@ -235,6 +235,15 @@ case "traits":
 default: break
 }
 
+// Simulations are ten times as fast with optimisation, which pays if the build starts from nothing; see .ci/build-flags.
+if Context.environment["REDLOCK_TEST_OPTIMISED"] != nil {
+    let simulates = Context.environment["REDLOCK_TEST_TIER"] == nil
+    let names = ["RedlockCore", "RedlockNodeModel"] + (simulates ? ["RedlockSimulation"] : [])
+    for target in package.targets where names.contains(target.name) {
+        target.swiftSettings?.append(.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug)))
+    }
+}
+
 // `redlock-sim mutants` builds with changed copies of the core, the jobs and the node model.
 if let folder = Context.environment["REDLOCK_MUTATED_SOURCES"] {
     for target in package.targets where ["RedlockCore", "RedlockJobs", "RedlockNodeModel"].contains(target.name) {

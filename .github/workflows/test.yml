@@ -1,4 +1,3 @@
-# This workflow has not run yet. Its job `macos` will be the first build on a Mac.
 name: Test
 
 on:
@@ -14,7 +13,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [.ci/run, make mutants, make test-portable, make api]
+        command:
+          - .ci/run checks
+          - .ci/run plain
+          - .ci/run traits
+          - .ci/run optimised
+          - make mutants
+          - make test-portable
+          - make api
         runner: [ubuntu-latest]
         include:
           - command: make test
