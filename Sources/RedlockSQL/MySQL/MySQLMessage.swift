@@ -58,7 +58,9 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
         case 1_064:
             return failure(.server, "clients need SKIP LOCKED, so MySQL 8.0 or MariaDB 10.6, or later (\(text))")
         case 1_176: return failure(.server, "MySQL error \(code): \(SQLServer.keyMissing)")
-        case 1_146: return failure(.server, "\(text); create the table with `redlock init`", .denied)
+        case 1_146:
+            return failure(
+                .server, "\(text); as the owner of the database, create the table with `redlock init`", .denied)
         case 1_054, 1_136: return failure(.server, "\(text); \(TableVersion.unknown)")
         // A duplicate key, or a value that is invalid for its column.
         case 1_062, 1_264, 1_292, 1_406: return failure(.statement, text)

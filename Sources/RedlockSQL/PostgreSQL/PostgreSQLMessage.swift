@@ -89,7 +89,10 @@ extension PostgreSQLMessage {
         case "25006": return failure(.server, "PostgreSQL: \(text)", .replica)
         case "42501":
             return failure(.server, "PostgreSQL: \(text); \(advice ?? "grant the user that permission")", .denied)
-        case "42P01": return failure(.server, "PostgreSQL: \(text); create the table with `redlock init`", .denied)
+        case "42P01":
+            return failure(
+                .server, "PostgreSQL: \(text); as the owner of the database, create the table with `redlock init`",
+                .denied)
         case "3F000": return failure(.server, "PostgreSQL: \(text); create it with CREATE SCHEMA", .denied)
         case "42P10": return failure(.server, "PostgreSQL: \(SQLServer.keyMissing)")
         case "42703": return failure(.server, advice ?? "PostgreSQL: \(text); \(TableVersion.unknown)")

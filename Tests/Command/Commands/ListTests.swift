@@ -56,6 +56,14 @@ struct ListTests {
         #expect(text.contains("no held locks and no jobs whose keys begin with 'app:job'"))
     }
 
+    @Test("list fails on a replica, which cannot know whether a job is running")
+    func listOnReplica() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$RUN --once first job -- true")
+        cluster.onAll("REPLICAOF", "127.0.0.1", "1")
+        try await cluster.expect("$R list $LOOK", exits: 69, saying: "locks may be missing", "is a replica")
+    }
+
     @Test("list fails if it cannot read a key")
     func listWithoutPermission() async throws {
         let cluster = try await startCluster(nodes: 1)
