@@ -231,7 +231,7 @@ case "serverless":
     package.products.removeAll { !$0.name.hasPrefix("Redlock") }
 case "traits":
     // No package trait changes what these tests do.
-    package.targets.removeAll { $0.name == "RedlockCoreTests" || $0.name.hasSuffix("ConsumerTests") }
+    package.targets.removeAll { $0.name == "RedlockCoreTests" }
 default: break
 }
 

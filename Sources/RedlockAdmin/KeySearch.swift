@@ -99,11 +99,13 @@ package struct KeySearch: Sendable {
         var result = NodeResult()
         var isLate = false
         let failure = address.admin.scan(for: self) { keys, tag in
+            // Only a further page shows that the scan was not complete when the time ran out.
+            if isLate { result.failure = "the search timed out after \(timeLimit.text); raise --node-timeout" }
             add(keys.filter { isSelected($0, after: tag) }, after: tag, to: &result)
             isLate = BootClock.nanoseconds >= deadline
-            return !isLate
+            return result.failure == nil
         }
-        result.failure = isLate ? "the search timed out after \(timeLimit.text); raise --node-timeout" : failure
+        result.failure = result.failure ?? failure
         return result
     }
 

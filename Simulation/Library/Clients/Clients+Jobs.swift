@@ -19,7 +19,7 @@ struct SimulatedJob: Sendable {
 extension Clients {
     /// Begins the work under a lease, unless it has begun. False if it never begins: the lease is lost, or it is one of
     /// every seven that are stopped together with their grant.
-    mutating func keepMinimumHold(_ worker: Int, network: inout Network, timeline: inout Timeline) -> Bool {
+    mutating func beginWork(_ worker: Int, network: inout Network, timeline: inout Timeline) -> Bool {
         guard !workers[worker].hasWorked, let session = workers[worker].session else { return true }
         guard options.scripted || !workers[worker].isLost && !workers[worker].requests.isMultiple(of: 7) else {
             return false

@@ -152,7 +152,7 @@ extension Clients {
         }
         guard surveyHolds(worker, network: &network, timeline: &timeline) else { return }
         if options.use(of: workers[worker].resource) == .kept,
-            !keepMinimumHold(worker, network: &network, timeline: &timeline)
+            !beginWork(worker, network: &network, timeline: &timeline)
         {
             return release(worker, network: &network, timeline: &timeline)
         }
@@ -216,7 +216,7 @@ extension Clients {
     mutating func release(_ worker: Int, network: inout Network, timeline: inout Timeline) {
         guard let session = workers[worker].session, workers[worker].phase == .held else { return }
         if options.scripted, options.use(of: workers[worker].resource) == .kept {
-            _ = keepMinimumHold(worker, network: &network, timeline: &timeline)
+            _ = beginWork(worker, network: &network, timeline: &timeline)
         }
         timeline.record(.releasing(caller: worker))
         workers[worker].phase = .releasing

@@ -308,6 +308,6 @@ extension LiveRun {
         guard !staysDown else { return }
         client.kill()
         try client.start()
-        keepMinimumHold(of: client)
+        beginWork(of: client)
     }
 }

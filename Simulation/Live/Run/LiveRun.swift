@@ -143,7 +143,7 @@ package final class LiveRun {
             let wall = start + wallOffset + schedule.syncPhase(ofNode: 0)
             start += 1_000_000_000 - wall % 1_000_000_000
         }
-        clients.forEach(keepMinimumHold)
+        clients.forEach(beginWork)
         var actions = timeline()[...]
         while let action = actions.first {
             try checkProgress()
@@ -160,7 +160,7 @@ package final class LiveRun {
         try awaitEnd(at: start + timeLimit)
     }
 
-    func keepMinimumHold(of client: LiveClient) {
+    func beginWork(of client: LiveClient) {
         guard !options.scripted else { return }
         client.tell(.work(client: client.index, start: start))
     }

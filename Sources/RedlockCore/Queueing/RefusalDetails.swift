@@ -89,8 +89,9 @@ extension RefusalDetails {
     /// | split votes                           | after a random backoff                                    |
     /// | held, and a notification has come     | at once                                                   |
     /// | held, and about to expire             | at the expiry, with a backoff if that is reported again   |
+    /// | held, and the request must poll       | after the retry delay, or at an earlier expiry            |
     /// | held, and the request is a standby    | when the ``Standby`` is due                               |
-    /// | held, and no notification will come   | after the retry delay, or at an earlier expiry            |
+    /// | held by another library               | after the retry delay, or at an earlier expiry            |
     /// | held                                  | after the fallback delay, or at an earlier expiry         |
     mutating func planNextAttempt(
         after attempt: Attempt, refusal: Refusal, polls: Bool, mayStandBy: Bool, at context: inout Context

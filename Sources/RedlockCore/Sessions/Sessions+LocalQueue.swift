@@ -2,12 +2,12 @@
 //
 // At its deadline, a queued request makes no attempt of its own. Its answer depends on the head of the queue:
 //
-// | The head                                              | The request                                     |
-// | ----------------------------------------------------- | ----------------------------------------------- |
-// | holds the lock, and cannot share it with this request | is refused                                      |
-// | was refused after this request came, in the same mode | is refused                                      |
-// | was refused, and still waits in a mode that blocks it | is refused                                      |
-// | has had no such answer, or has only met an outage     | is overdue, and hurries the head's next attempt |
+// | The head                                                    | The request                       |
+// | ----------------------------------------------------------- | --------------------------------- |
+// | holds the lock, and cannot share it with this request       | is refused                        |
+// | was refused in the same mode, asking after the request came | is refused                        |
+// | was refused, and still waits in a mode that blocks it       | is refused                        |
+// | has had no such answer, or has only met an outage           | is overdue, and hurries the head  |
 //
 // After that attempt, an overdue request is refused if the ``SharedRefusal`` applies to it. Otherwise it waits for the
 // next head, or makes a last attempt as one of the ``Companions``.

@@ -62,9 +62,10 @@ struct DataLossTracker: Sendable {
     ///
     /// | Server         | Marker                             | The quarantine                                         |
     /// | -------------- | ---------------------------------- | ------------------------------------------------------ |
-    /// | new or changed | older than the last contact        | begins now, in full                                    |
-    /// | new or changed | its writer knew less than we do    | began at the marker's time, in full                    |
-    /// | new or changed | any other valid one                | is the marker's; "declared empty" changes nothing      |
+    /// | changed        | older than the last contact        | begins now, in full                                    |
+    /// | new or changed | a durable restart that we doubt    | began at the marker's time, in full                    |
+    /// | changed        | any other but a durable restart    | began at the marker's time, in full                    |
+    /// | new or changed | any other valid one                | is the marker's, or none if that says "declared empty" |
     /// | new or changed | none that is valid                 | begins now, for the inferred cause                     |
     /// | unchanged      | declared empty                     | ends, if its cause was the first use                   |
     /// | unchanged      | another client's, in place of none | has the worse cause and the later start of the two     |
