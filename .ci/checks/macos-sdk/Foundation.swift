@@ -12,7 +12,11 @@ public struct Data: Collection {
 }
 
 public struct Date {
+    public enum Strategy { case iso8601 }
+
     public init(timeIntervalSince1970 _: Double) {}
+    public init(_: String, strategy _: Strategy) throws {}
+    public var timeIntervalSince1970: Double { 0 }
     // swift-format-ignore: AlwaysUseLowerCamelCase
     public func ISO8601Format() -> String { "" }
 }
