@@ -28,7 +28,7 @@ swift build -c release --static-swift-stdlib --disable-local-rpath -Xlinker -L$(
 endef
 
 # `make test-all` also tests a build with every package trait. It has a folder of its own, because a build with other traits
-# compiles everything again.
+# compiles everything again. Each build there also sets REDLOCK_TEST_TIER=traits.
 every_trait = --traits TLS,PostgreSQL,MySQL,Etcd
 TESTED = $(every_trait) --scratch-path .build-tested
 # Leaves out the test targets that only compute. Package traits, system libraries and sanitizers do not change their results.
@@ -49,7 +49,7 @@ define help_text
 Usual targets:
   make demo             watch two clients compete for a lock while five servers are killed and restarted
   make test             install what is missing, and run the usual tests
-  make check            lint what has changed, and run the tests that need no server
+  make check            lint what has changed, and test the core and the API
   make redlock          build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd chooses other traits
   make redlock-sim      build the simulator
   make install          install the programs that have been built, below PREFIX (/usr/local)

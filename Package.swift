@@ -232,7 +232,8 @@ case "serverless":
 case "traits":
     // No package trait changes what these tests do.
     package.targets.removeAll { $0.name == "RedlockCoreTests" }
-default: break
+case nil: break
+case let tier?: fatalError("REDLOCK_TEST_TIER is '\(tier)'; it must be 'serverless' or 'traits'")
 }
 
 // Simulations are ten times as fast with optimisation, which pays if the build starts from nothing; see .ci/build-flags.

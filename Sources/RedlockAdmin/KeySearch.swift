@@ -32,7 +32,7 @@ package struct KeySearch: Sendable {
     ///   - prefix: The prefix of the resource names to find.
     ///   - limit: The maximum number of names to return.
     ///   - configuration: Gives the key prefix, the partitions, and the timeout for each reply from a node.
-    ///   - timeLimit: The timeout for the whole search.
+    ///   - timeLimit: The timeout for the whole search. The next page after it ends the search.
     package init(
         for selection: Selection, prefix: [UInt8], limit: Int, configuration: Redlock.Configuration,
         timeLimit: Nanoseconds

@@ -39,17 +39,17 @@ final class BlockingEtcdClient: @unchecked Sendable {
         }
     }
 
-    /// Connects to a member of the cluster. Returns the member's clock, in seconds since 1970.
-    func open() throws(EtcdFailure) -> Int64? {
-        try answer {
+    /// Connects to a member of the cluster.
+    func open() throws(EtcdFailure) {
+        _ = try answer {
             self.search.begin { result in
                 self.session = try? result.get().session
                 self.finish(result.map { EtcdSession.Response(value: $0.answer, date: $0.date) })
             }
-        }.date
+        }
     }
 
-    func ask(_ path: String, request: JSON) throws(EtcdFailure) -> EtcdSession.Response {
+    private func ask(_ path: String, request: JSON) throws(EtcdFailure) -> EtcdSession.Response {
         try answer { self.session?.ask(path, request: request, self.finish) }
     }
 
@@ -60,7 +60,7 @@ final class BlockingEtcdClient: @unchecked Sendable {
     ///
     /// - Returns: Whether `receive` accepted all pages.
     func scan(
-        prefix: [UInt8], receive: ([EtcdPair]) throws(EtcdFailure) -> Bool
+        prefix: [UInt8], receive: ([EtcdPair]) -> Bool
     ) throws(EtcdFailure) -> Bool {
         var start = prefix
         let end = EtcdKeys.end(of: prefix)
@@ -69,7 +69,7 @@ final class BlockingEtcdClient: @unchecked Sendable {
             let request = EtcdRequest.range(start, to: end, limit: limit, keysOnly: true)
             let page = try ask("/v3/kv/range", request: request).value
             let pairs = page.elements(of: "kvs").compactMap { EtcdPair($0) }
-            guard try receive(pairs) else { return false }
+            guard receive(pairs) else { return false }
             guard pairs.count == limit, let last = pairs.last else { return true }
             start = last.key + [0]
             let share = Int(clamping: page.integer("count") ?? 0) / Self.pagesPerScan

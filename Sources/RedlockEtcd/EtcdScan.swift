@@ -10,7 +10,7 @@ package enum EtcdScan {
         do throws(EtcdFailure) {
             let client = try BlockingEtcdClient(with: address)
             defer { client.end() }
-            _ = try client.open()
+            try client.open()
             for folder in [EtcdKeys.locks, EtcdKeys.value([])] {
                 let wantsMore = try client.scan(prefix: folder + prefix) { pairs in
                     receive(pairs.map { Array($0.key.dropFirst(folder.count)) })

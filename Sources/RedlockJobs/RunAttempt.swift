@@ -7,7 +7,7 @@ package struct Run: Hashable, Sendable {
     /// The due times of this run and of the next run; nil if the job has no schedule.
     package let times: DueTimes?
     /// The seconds by which the schedule's time zone is ahead of UTC at the due time; nil if the schedule has no zone,
-    /// and in records of version 0.1.
+    /// and in older records.
     package let utcOffset: Int64?
 
     package init(name: String, times: DueTimes? = nil, utcOffset: Int64? = nil) {

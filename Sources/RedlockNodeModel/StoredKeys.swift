@@ -396,7 +396,7 @@ extension StoredKeys {
     }
 
     /// Models a clean-up of the counters: raises the low-water mark to the node's clock minus `age` (in nanoseconds),
-    /// and deletes the counters at or below the mark.
+    /// and deletes the counters at or below the mark. Stored scenarios name it as a fault.
     package mutating func forgetCounters(olderThan age: Int64, at reading: Int64) {
         let horizon = (reading - age) / 1_000
         lowWaterMark = max(lowWaterMark, horizon)

@@ -3,7 +3,7 @@ internal import RedlockIO
 
 /// The check, in each handshake, that the server can also renew and release the locks that it grants.
 ///
-/// An acquire is a plain `SET`. On a server whose `PEXPIRE` is renamed or denied, short jobs would work, and a long one
+/// An acquire is a plain `SET`. On a server whose `PEXPIRE` is renamed or denied, short locks would work, and a long one
 /// would be stopped half done. The rule: *a client that may set keys refuses a server on which a script of the commands
 /// that a holder needs fails.* The script uses a key that never exists, so it changes nothing.
 enum CommandTrial {

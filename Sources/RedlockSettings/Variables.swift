@@ -68,7 +68,7 @@ package struct Variables {
         guard !parts[1].hasComment else {
             throw error("has a comment after its value; move the comment to its own line")
         }
-        // Earlier releases refused `NAME = value`, so no key prefix depends on its second space.
+        // With a space before `=`, spaces after it are not part of the value.
         let value = Array((parts[0] != parts[0].trimmed ? parts[1].trimmed : parts[1]).unquoted)
         // A shell would use the last line. But the reader may expect the lines to add up, as --node does.
         guard file[name, default: value] == value else {

@@ -44,8 +44,8 @@ package struct ServerReport: Sendable {
         package var fsync: String?
         /// Whether `no-appendfsync-on-rewrite` is on, so that the server skips fsync while one of its child processes
         /// writes.
-        package var pausesOnRewrite = false
-        package var lastWriteFailed = false
+        var pausesOnRewrite = false
+        var lastWriteFailed = false
 
         /// Whether every write is on disk before the server replies.
         package var isDurable: Bool { keepsLog == true && fsync == "always" && !pausesOnRewrite && !lastWriteFailed }

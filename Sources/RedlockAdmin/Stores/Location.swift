@@ -9,6 +9,7 @@ struct Location: Sendable {
     let keys: KeySpace
     /// The primary, and the Sentinel or cluster member that named it; nil if the node is a single server.
     let servers: Servers?
+    let isReplica: Bool
 
     /// Finds the servers that store a node's keys, blocking the calling thread. A cluster has one location for each
     /// partition. Any other node has a single location.
@@ -42,7 +43,8 @@ struct Location: Sendable {
             if case .closed(let reason, let kind) = event {
                 throw kind == .denied ? .givesNoLocks(reason) : .noPrimary(reason)
             }
-            guard case .connected = event else { continue }
+            guard case .connected(let handshake) = event else { continue }
+            isReplica = if case .server(let info) = handshake { info.isReplica } else { false }
             let found = transport.inspect { ($0 as? RedisTransport)?.location(of: 0) }
             server = found?.servers.primary ?? node
             self.keys = found?.keys ?? keys

@@ -31,6 +31,7 @@ struct RedisAdmin: StoreAdmin {
             let (locations, missing) = try Location.all(of: address, keySpaces: search.keySpaces, until: stepDeadline)
             if !missing.isEmpty { failure = "partitions \(missing) have no reachable primary" }
             for location in locations {
+                guard !location.isReplica else { return "the server is a replica; connect to the primary" }
                 var connection = try Probe.connect(location.server, until: stepDeadline, expecting: .keys)
                 try Probe.signIn(location.server, connection: &connection)
                 let tag = location.keys.tag

@@ -12,7 +12,8 @@ protocol StoreAdmin {
     func report(for examination: Examination, until deadline: Int64) throws(ProbeFailure) -> ServerReport
 
     /// Passes the keys that begin with the search's prefix to `receive`, page by page, until that returns false. On a
-    /// cluster, each key begins with `tag`.
+    /// cluster, each key begins with `tag`. A store that other programs share leaves out the keys that the search would
+    /// not select. A replica is refused, because it may lack keys.
     ///
     /// - Returns: The reason why keys may be missing; nil if there is none.
     func scan(for search: KeySearch, receive: (_ keys: [[UInt8]], _ tag: [UInt8]) -> Bool) -> String?

@@ -65,18 +65,14 @@ enum ListCommand {
             let page = Array(names[start...].prefix(Redlock.resourcesPerStatus))
             // Read this page's job records concurrently. Otherwise an unresponsive node would cost one timeout per
             // record.
-            let readings = page.map { name in
+            let jobs = page.map { name in
                 jobNames.contains(name.bytes) ? Task { try await redlock.jobStatus(of: name) } : nil
             }
-            var jobs: [Result<JobStatus?, any Error>] = []
-            for reading in readings { jobs.append(await reading?.result ?? .success(nil)) }
-            // Most jobs are not running. Only JSON says anything about a free lock, so the text need not read it. But
-            // if the record cannot be read, the scan may be wrong too, as on a replica.
-            let locks = zip(page, jobs).filter { name, job in
-                if case .success = job, areAll, !asJSON { foundKeys.contains(name.bytes) } else { true }
-            }.map(\.0)
+            // Most jobs are not running. Only JSON says anything about a free lock, so the text need not read it.
+            let locks = asJSON || !areAll ? page : page.filter { foundKeys.contains($0.bytes) }
             let statuses = Dictionary(uniqueKeysWithValues: zip(locks, try await redlock.statuses(of: locks)))
-            for (name, job) in zip(page, jobs) {
+            for (name, reading) in zip(page, jobs) {
+                let job = await reading?.result ?? .success(nil)
                 if let status = statuses[name], status.isUnreadable {
                     problems.append("cannot read '\(name)'\(status.nodes.compactMap(\.failure).failuresText)")
                 } else if let line = line(for: name, status: statuses[name], job: job, asJSON: asJSON) {

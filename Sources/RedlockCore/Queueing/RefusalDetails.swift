@@ -79,7 +79,7 @@ extension RefusalDetails {
         return hasAttempts && (context.now < request.deadline || askedDuringOutage)
     }
 
-    /// Returns the time of the next attempt, following the rule in Backoff.swift.
+    /// Returns the time of the next attempt, following the rule in Backoff.swift. The first row that matches applies:
     ///
     /// | Refusal                               | Next attempt                                              |
     /// | ------------------------------------- | --------------------------------------------------------- |

@@ -1,6 +1,10 @@
 import Redlock
+import RedlockAdmin
+import RedlockCore
 import RedlockHost
+import RedlockIO
 import RedlockPlatform
+import RedlockRedis
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -56,12 +60,22 @@ struct ListTests {
         #expect(text.contains("no held locks and no jobs whose keys begin with 'app:job'"))
     }
 
-    @Test("list fails on a replica, which cannot know whether a job is running")
+    @Test("list fails on a replica, which may lack keys")
     func listOnReplica() async throws {
         let cluster = try await startCluster(nodes: 1)
-        try await cluster.expect("$RUN --once first job -- true")
         cluster.onAll("REPLICAOF", "127.0.0.1", "1")
         try await cluster.expect("$R list $LOOK", exits: 69, saying: "locks may be missing", "is a replica")
+    }
+
+    @Test("A search past its time limit is incomplete only if another page follows", arguments: [10, 5_000])
+    func lateSearch(keys: Int) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.nodes[0].command(["MSET"] + (0..<keys).flatMap { ["key\($0)", "value"] })
+        let search = KeySearch(
+            for: .locks, prefix: [], limit: keys, configuration: Redlock.Configuration(), timeLimit: .seconds(-3_600))
+        let report = try await search.run(on: NodeLists(cluster.urls, replacing: nil, tls: TLSSettings()).addresses)
+        #expect(report.failures.map { $0.contains("timed out") } == (keys == 10 ? [] : [true]))
+        #expect((report.names.count == keys) == report.failures.isEmpty)
     }
 
     @Test("list fails if it cannot read a key")

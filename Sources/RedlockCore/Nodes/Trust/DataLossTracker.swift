@@ -58,7 +58,7 @@ struct DataLossTracker: Sendable {
         return info.ownMarker?.id == id
     }
 
-    /// Checks the server info for signs of a data loss.
+    /// Checks the server info for signs of a data loss. The first row that matches applies:
     ///
     /// | Server         | Marker                             | The quarantine                                         |
     /// | -------------- | ---------------------------------- | ------------------------------------------------------ |
